@@ -28,7 +28,7 @@ from judge import GOAL_HEADS, Outcome, described, goal_rows, judge, markdown  # 
 from bench import Bench  # noqa: E402
 from factorywager import __version__  # noqa: E402
 from factorywager.bench import report  # noqa: E402
-from factorywager.bench.measure import Absent, Measurement, Rounds, measure  # noqa: E402
+from factorywager.bench.measure import Measurement, Rounds, SkippedCase, measure  # noqa: E402
 from factorywager.flow import blocking  # noqa: E402
 from factorywager.flow.progress import Progress  # noqa: E402
 
@@ -50,7 +50,7 @@ def main() -> int:
         outcomes = [outcome for outcome in outcomes if outcome.value is not None]
     if options.json:
         goals = [described(outcome) for outcome in outcomes]
-        document = report.document(__version__, "secret-service", rounds.number, results, absent, goals=goals)
+        document = report.build_document(__version__, "secret-service", rounds.number, results, absent, goals=goals)
         options.json.write_text(json.dumps(document, indent=2) + "\n")
     if options.svg:
         options.svg.write_text(pages.picture(results))
@@ -78,10 +78,10 @@ def _show(progress: Progress) -> None:
     print(f"round {progress.done + 1} of {progress.total}", end="\r", file=sys.stderr, flush=True)
 
 
-def _print(results: Sequence[Measurement], outcomes: Sequence[Outcome], absent: Sequence[Absent]) -> None:
-    print(f"{report.machine_line()}\n")
+def _print(results: Sequence[Measurement], outcomes: Sequence[Outcome], absent: Sequence[SkippedCase]) -> None:
+    print(f"{report.format_machine_line()}\n")
     print(markdown(GOAL_HEADS, goal_rows(outcomes)))
-    print(markdown(report.TABLE_HEADS, report.rows(results)))
+    print(markdown(report.TABLE_HEADERS, report.build_rows(results)))
     print(pages.terminal(results))
     for each in absent:
         print(f"left out: {each.name} ({each.reason})")

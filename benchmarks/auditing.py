@@ -12,7 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 from factorywager.audit import writing
-from factorywager.audit.format.record import drafted
+from factorywager.audit.format.record import draft_record
 from factorywager.bench.launcher import Launcher
 from factorywager.bench.measure import Case
 
@@ -76,7 +76,7 @@ def _measure_once(case: Case) -> Case:
 def fill_log(directory: Path, service: str, names: Sequence[str]) -> None:
     """Append `_RECORDS` records with the product's writer: every program reads every entry on each of `_DAYS` days."""
     drafts = [
-        drafted(
+        draft_record(
             "get",
             {"who": f"{program:08x}", "store": "secret-service", "end": "ok", "us": 412},
             {"service": service, "names": [name]},
@@ -84,10 +84,10 @@ def fill_log(directory: Path, service: str, names: Sequence[str]) -> None:
         for name in names
         for program in range(_PROGRAMS)
     ]
-    processes = [drafted("who", {"who": f"{at:08x}", "program": f"program-{at}"}) for at in range(_PROGRAMS)]
+    processes = [draft_record("who", {"who": f"{at:08x}", "program": f"program-{at}"}) for at in range(_PROGRAMS)]
     span, now = _DAYS * 86_400 * 10**9, time.time_ns()
     moments = (now - span + span * at // _RECORDS for at in range(0, _RECORDS, _BATCH))
-    with closing(writing.Writer(str(directory))) as writer, mock.patch.object(writing, "time_ns") as clock:
+    with closing(writing.LogWriter(str(directory))) as writer, mock.patch.object(writing, "time_ns") as clock:
         state, described = writer.state(), 0
         assert state is not None
         for batch, moment in enumerate(moments):

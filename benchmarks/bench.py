@@ -23,17 +23,17 @@ from vaults import GROUPS, Vaults, renamed
 
 from daemons import SERVICE, Keyring
 from factorywager.bench import peers
-from factorywager.bench.cases import Cases
+from factorywager.bench.cases import CaseSet
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, Case
-from factorywager.bench.scratch import names
+from factorywager.bench.measure import Case, SkippedCase
+from factorywager.bench.scratch import make_entry_names
 from factorywager.bench.worker import Worker
 
 _HERE = Path(__file__).parent
 _BIN = Path(sys.executable).parent
-_KEYRING_RS = Absent("keyring-rs", "not installed: install it with `npm install --prefix benchmarks`")
+_KEYRING_RS = SkippedCase("keyring-rs", "not installed: install it with `npm install --prefix benchmarks`")
 
-NAME = names(1)[0]
+NAME = make_entry_names(1)[0]
 COMMAND_LINE = "one secret, from the command line"
 MEMORY = "peak memory of the command line"
 IMPORT = "importing, a whole process"
@@ -42,7 +42,7 @@ IMPORT = "importing, a whole process"
 _IMPORTS = "import jeepney.io.blocking, cryptography.hazmat.primitives.ciphers"
 
 
-class Bench(Cases):
+class Bench(CaseSet):
     """Everything that docs/performance.md shows."""
 
     def prepare(self) -> None:
@@ -53,7 +53,7 @@ class Bench(Cases):
             env = auditing.turned_on(self.stack, own.env, "secret-service")
             self.add(library(env, "secret-service", "get", "cached"), rename=auditing.renamed)
         if any(map(self.accepts, auditing.GROUPS)):
-            self.add(*auditing.cases(self.stack, own.env, SERVICE, names(50)))
+            self.add(*auditing.cases(self.stack, own.env, SERVICE, make_entry_names(50)))
         self._add_many(Keyring(self.stack, 1000))
         for size in (10, 10_000):
             self._add_growth(Keyring(self.stack, size).env, size)
@@ -71,15 +71,15 @@ class Bench(Cases):
     def _add_reads(self, own: Keyring) -> None:
         kinds = ["get", "async_get", "get_many_50", "gather_50", "set", "cached", "environment"]
         self.add(library(own.env, "secret-service", *kinds, "ping", "daemon_get", "daemon_get_50"))
-        self.add(peers.bun(SERVICE, 50, ("get", "all_50", "set"), own.env))
+        self.add(peers.start_bun_worker(SERVICE, 50, ("get", "all_50", "set"), own.env))
         theirs = Keyring(self.stack, 0)  # another form of entries, so a daemon with as many of those
-        self.add(peers.python_keyring(SERVICE, 50, theirs.env))
+        self.add(peers.start_keyring_worker(SERVICE, 50, theirs.env))
         self._keyring_launcher = self._launcher(theirs.env)
         self.add(self._keyring_rs())
 
     def _add_many(self, own: Keyring) -> None:
         self.add(library(own.env, "secret-service", "get_many_500", "gather_1000", "daemon_get_500"))
-        self.add(peers.bun(SERVICE, 1000, ("all_1000",), own.env))
+        self.add(peers.start_bun_worker(SERVICE, 1000, ("all_1000",), own.env))
         self._add_growth(own.env, 1000, "get_many_50")
 
     def _add_growth(self, env: Mapping[str, str], size: int, *more: str) -> None:
@@ -87,9 +87,9 @@ class Bench(Cases):
             return case._replace(key=f"{case.key}_of_{size}", group=f"{case.group} among {size:,}")
 
         self.add(library(env, "secret-service", "get", "daemon_get", *more, size=size), rename=rename)
-        self.add(peers.bun(SERVICE, size, ("get",), env), rename=rename)
+        self.add(peers.start_bun_worker(SERVICE, size, ("get",), env), rename=rename)
 
-    def _keyring_rs(self) -> Worker | Absent:
+    def _keyring_rs(self) -> Worker | SkippedCase:
         program = peers.find_bun()
         if program is None or not (_HERE / "node_modules/@napi-rs/keyring").exists():
             return _KEYRING_RS
@@ -103,8 +103,8 @@ class Bench(Cases):
         launcher = self._launcher(plain)
         ready = self._ready(own.env)
         others = Projects(self.stack, plain)
-        self.add(peers.cold(launcher, "secret-service", SERVICE, NAME))
-        self.add(peers.empty_interpreter(launcher))
+        self.add(peers.make_cold_start_case(launcher, "secret-service", SERVICE, NAME))
+        self.add(peers.make_empty_interpreter_case(launcher))
         self._add_commands(launcher, ready, others)
         for groups, found in (
             (questions.GROUPS, lambda: questions.cases(self.stack, launcher, own.env, ready)),
@@ -118,7 +118,7 @@ class Bench(Cases):
         for key, module in (("library.import", "factorywager"), ("library.import_blocking", "factorywager.blocking")):
             argv = [sys.executable, "-c", f"import {module}"]
             self.add(launcher.time(key, IMPORT, f"python -c 'import {module}'", argv))
-        self.add(peers.empty_interpreter(launcher)._replace(key="python.import_nothing", group=IMPORT))
+        self.add(peers.make_empty_interpreter_case(launcher)._replace(key="python.import_nothing", group=IMPORT))
 
     def _add_commands(self, launcher: Launcher, ready: Ready | None, others: Projects) -> None:
         """One secret on standard output."""
@@ -139,14 +139,14 @@ class Bench(Cases):
             self.add(peers.PYTHON_KEYRING)
         if program := peers.find_bun():
             self._add_program(launcher, "bun", "bun get.ts", [program, _HERE / "get.ts", SERVICE, NAME])
-        if not isinstance(tool := peers.secret_tool(launcher, SERVICE, NAME), Absent):
+        if not isinstance(tool := peers.make_secret_tool_case(launcher, SERVICE, NAME), SkippedCase):
             self.add(tool._replace(key="secret_tool.command", group=COMMAND_LINE))
         self.add(tool)
         for key, who, of in (
             ("fnox", "fnox get", others.fnox),
             ("fnox_daemon", "fnox get (cached by its daemon)", others.fnox_daemon),
         ):
-            if isinstance(of, Absent):
+            if isinstance(of, SkippedCase):
                 self.add(of)
             else:
                 argv = [*of.program, "get", next(iter(VALUES))]

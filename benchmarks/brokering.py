@@ -18,7 +18,7 @@ from typing import Final
 
 from projects import find_node
 
-from factorywager.bench.measure import Absent
+from factorywager.bench.measure import SkippedCase
 from factorywager.bench.worker import Worker
 from harness.web_server import Authority
 
@@ -57,11 +57,11 @@ API_TOKEN=
 """
 
 
-def cases(stack: ExitStack) -> Iterator[Worker | Absent]:
+def cases(stack: ExitStack) -> Iterator[Worker | SkippedCase]:
     """A worker behind each broker, and one that starts programs."""
     bwrap = shutil.which("bwrap")
     if bwrap is None:
-        yield Absent("the broker", "not measured: `apt install bubblewrap`")
+        yield SkippedCase("the broker", "not measured: `apt install bubblewrap`")
         return
     directory = Path(stack.enter_context(TemporaryDirectory(prefix="fw-broker-")))
     env = _prepare(directory)
@@ -76,7 +76,7 @@ def cases(stack: ExitStack) -> Iterator[Worker | Absent]:
     }
     node, script = find_node(), next(filter(Path.exists, _VARLOCK), None)
     if node is None or script is None:
-        yield Absent("varlock's proxy", "not installed: install Node and `npm install --prefix benchmarks`")
+        yield SkippedCase("varlock's proxy", "not installed: install Node and `npm install --prefix benchmarks`")
     else:
         run = ["run", "--no-redact-stdout"]
         brokers["varlock"] = ("varlock", [node, str(script), *run], [node, str(script), "proxy", *run])
@@ -88,7 +88,9 @@ def cases(stack: ExitStack) -> Iterator[Worker | Absent]:
         if key == "library":
             starts[f"{key}.brokered_start"] = (f"{who}, behind its broker", behind)
         elif key == "varlock":  # "disabled to prevent nested proxy execution"
-            yield Absent(f"{START}: varlock, behind its broker", "refused: another of its proxies is being measured")
+            yield SkippedCase(
+                f"{START}: varlock, behind its broker", "refused: another of its proxies is being measured"
+            )
     yield Worker([*worker, "start", json.dumps(starts)], env)
     yield Worker([sys.executable, str(_WORKER.with_name("install.py"))], env)
 

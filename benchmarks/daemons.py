@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import ExitStack
 
-from factorywager.bench.scratch import made_up, names
+from factorywager.bench.scratch import make_entry_names, make_test_value
 from harness.bus import Bus
 from harness.gnome_keyring import GnomeKeyring
 from harness.process import eventually
@@ -34,7 +34,7 @@ class Keyring:
         bus = Bus()
         stack.callback(bus.stop)
         self.env = bus.env
-        entries = [bun_attributes(SERVICE, name) for name in names(size)]
+        entries = [bun_attributes(SERVICE, name) for name in make_entry_names(size)]
         written = size <= _MOST_WRITTEN
         files = {} if written else _keyring_files(size)
         directory = bus.home / ".local/share/keyrings"
@@ -46,7 +46,7 @@ class Keyring:
         with daemon.raw() as raw:
             if written:
                 for number, attributes in enumerate(entries):
-                    raw.create(attributes, made_up(number).encode())
+                    raw.create(attributes, make_test_value(number).encode())
             else:
                 lasts = [entries[-1], *entries[_MOST_IN_A_FILE - 1 :: _MOST_IN_A_FILE]]
                 eventually(lambda: all(map(raw.search, lasts)), "the keyring files to be read")
@@ -56,7 +56,7 @@ class Keyring:
 
 def _keyring_files(size: int) -> dict[str, str]:
     """The names and texts of the files that hold ``size`` entries."""
-    entries = list(enumerate(names(size)))
+    entries = list(enumerate(make_entry_names(size)))
     parts = [entries[start : start + _MOST_IN_A_FILE] for start in range(0, size, _MOST_IN_A_FILE)]
     return {f"bench{at}": _keyring_file(f"bench{at}", part) for at, part in enumerate(parts)}
 
@@ -65,7 +65,7 @@ def _keyring_file(keyring: str, entries: Sequence[tuple[int, str]]) -> str:
     """GNOME Keyring's file format for a keyring without a password."""
     parts = [f"[keyring]\ndisplay-name={keyring}\nctime=0\nmtime=0\nlock-on-idle=false\nlock-after=false\n"]
     for number, name in entries:
-        item = f"display-name={SERVICE}/{name}\nsecret={made_up(number)}\nmtime=0\nctime=0\n"
+        item = f"display-name={SERVICE}/{name}\nsecret={make_test_value(number)}\nmtime=0\nctime=0\n"
         parts.append(f"[{number + 1}]\nitem-type=0\n{item}")
         for at, (key, value) in enumerate(bun_attributes(SERVICE, name).items()):
             parts.append(f"[{number + 1}:attribute{at}]\nname={key}\ntype=string\nvalue={value}\n")

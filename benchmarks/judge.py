@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
 from factorywager.bench.measure import Measurement
-from factorywager.bench.report import TIMES, quantity, significant
+from factorywager.bench.report import TIMES, format_quantity, format_significant
 
 Kind = Literal["ratio", "ns", "each", "over"]
 
@@ -110,5 +110,5 @@ def markdown(heads: Sequence[str], table: Sequence[Sequence[str]]) -> str:
 
 def _figure(value: float, goal: Goal) -> str:
     if goal.kind not in ("ns", "over"):
-        return f"{significant(value)} {TIMES}"
-    return quantity(value, "bytes" if goal.key.endswith("memory") else "ns")
+        return f"{format_significant(value)} {TIMES}"
+    return format_quantity(value, "bytes" if goal.key.endswith("memory") else "ns")

@@ -89,12 +89,12 @@ _UNSEEN: Final = frozenset(
 
 
 def picture(results: Sequence[Measurement]) -> str:
-    return chart.svg(_TITLE, report.machine_line(), _pictured(results))
+    return chart.render_svg(_TITLE, report.format_machine_line(), _pictured(results))
 
 
 def terminal(results: Sequence[Measurement]) -> str:
     shown = _pictured(results)
-    return "\n".join(chart.bars(shown)) if shown else ""
+    return "\n".join(chart.render_text_bars(shown)) if shown else ""
 
 
 def write(results: Sequence[Measurement]) -> None:
@@ -103,7 +103,7 @@ def write(results: Sequence[Measurement]) -> None:
     figures = {result.case.key: result.undisturbed for result in results}
     medians = {result.case.key: result.median for result in results}
     parts = {
-        "machine": report.machine_line() + "\n",
+        "machine": report.format_machine_line() + "\n",
         "headline": _compare(_HEADLINE, {"time": figures}),
         "ratios": _compare(_RATIOS, {"first decile": figures, "median": medians}),
         "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
@@ -139,7 +139,7 @@ def _table(
     results: Iterable[Measurement], names: Mapping[str, str], columns: Mapping[str, Callable[[Measurement], bool]]
 ) -> str:
     """A row for each group, with its results in the columns that they belong to, fastest first."""
-    groups = report.by_group(result for result in results if result.case.key not in _UNSEEN)
+    groups = report.group_results(result for result in results if result.case.key not in _UNSEEN)
     rows = [
         [name, *(_cell([result for result in groups[group] if belongs(result)]) for belongs in columns.values())]
         for group, name in names.items()
@@ -153,7 +153,7 @@ def _cell(results: Sequence[Measurement]) -> str:
     alone = len(results) == 1 and report.is_ours(results[0])
     said = []
     for result in sorted(results, key=lambda each: each.undisturbed):
-        figure = report.quantity(result.undisturbed, result.case.unit)
+        figure = report.format_quantity(result.undisturbed, result.case.unit)
         said.append(figure if alone else f"{_name(result.case.who)} {figure}")
     return "<br>".join(said)
 

@@ -13,7 +13,7 @@ from projects import Project, Projects
 from readiness import Ready
 from running import project
 
-from factorywager.bench.measure import Absent, CaseError
+from factorywager.bench.measure import CaseError, SkippedCase
 from factorywager.bench.worker import Worker
 
 GROUPS = SAME, ENTER, LEAVE = (
@@ -25,19 +25,21 @@ GROUPS = SAME, ENTER, LEAVE = (
 _WORKER: Final = Path(__file__).parent / "workers/prompts.sh"
 
 
-def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others: Projects) -> Iterator[Worker | Absent]:
+def cases(
+    stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others: Projects
+) -> Iterator[Worker | SkippedCase]:
     """A shell for each hook."""
     bash = shutil.which("bash")
     if bash is None:
-        yield Absent("the shell's hook", "not measured: `apt install bash`")
+        yield SkippedCase("the shell's hook", "not measured: `apt install bash`")
         return
 
-    def shell(key: str, who: str, of: Project, words: Sequence[str]) -> Worker | Absent:
+    def shell(key: str, who: str, of: Project, words: Sequence[str]) -> Worker | SkippedCase:
         argv = [bash, "--noprofile", "--norc", str(_WORKER), key, who, str(of.directory), *GROUPS, *of.program, *words]
         try:
             return Worker(argv, of.env)
         except CaseError as error:
-            return Absent(f"{who}: {' '.join(words)}", f"failed: {error}")
+            return SkippedCase(f"{who}: {' '.join(words)}", f"failed: {error}")
 
     if ready is not None:
         directory = Path(stack.enter_context(TemporaryDirectory(prefix="fw-project-")))
@@ -53,4 +55,4 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
         ("mise", "mise (plain text)", others.mise, ["activate", "bash"]),
         ("direnv", "direnv (plain text)", others.direnv, ["hook", "bash"]),
     ):
-        yield of if isinstance(of, Absent) else shell(key, who, of, words)
+        yield of if isinstance(of, SkippedCase) else shell(key, who, of, words)

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from readiness import Ready
 
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, Case
+from factorywager.bench.measure import Case, SkippedCase
 
 GROUPS = GIT, DOCKER, OTHERS = ("git asks for a login", "docker asks for a login", "another tool asks for a token")
 
@@ -49,7 +49,9 @@ QUESTIONS: Mapping[str, _Question] = {
 }
 
 
-def cases(stack: ExitStack, launcher: Launcher, env: Mapping[str, str], ready: Ready | None) -> Iterator[Case | Absent]:
+def cases(
+    stack: ExitStack, launcher: Launcher, env: Mapping[str, str], ready: Ready | None
+) -> Iterator[Case | SkippedCase]:
     """Ours, and the helpers that come with git and docker, over the same daemon."""
     directory = Path(stack.enter_context(TemporaryDirectory()))
 
@@ -77,7 +79,9 @@ def cases(stack: ExitStack, launcher: Launcher, env: Mapping[str, str], ready: R
     yield time_question(launcher, "git_store.question", "git-credential-store (plain text)", git, "git")
     program = shutil.which("docker-credential-secretservice")
     if program is None:
-        yield Absent("docker-credential-secretservice", "not installed: `apt install golang-docker-credential-helpers`")
+        yield SkippedCase(
+            "docker-credential-secretservice", "not installed: `apt install golang-docker-credential-helpers`"
+        )
         return
     _run([program, "store"], _LOGIN, env)
     yield time_question(

@@ -13,12 +13,12 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, Case, CaseError
+from factorywager.bench.measure import Case, CaseError, SkippedCase
 from harness.process import eventually
 from harness.ready_client import install, plain_calls, servers
 
 MEMORY: Final = "memory of the daemon"
-NOT_COMPILED: Final = Absent("the daemon", "not compiled: `apt install gcc`")
+NOT_COMPILED: Final = SkippedCase("the daemon", "not compiled: `apt install gcc`")
 
 _LESSONS: Final = 5  # calls after which the server has the modules that a command needs
 _TRIES: Final = 3  # for a turn in which the server did not answer each call

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from daemons import SERVICE
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, Case
-from factorywager.bench.scratch import made_up, names
+from factorywager.bench.measure import Case, SkippedCase
+from factorywager.bench.scratch import make_entry_names, make_test_value
 from factorywager.bench.worker import Worker
 
 GROUPS = ONE, MANY, TIME, MEMORY = (
@@ -22,11 +22,11 @@ GROUPS = ONE, MANY, TIME, MEMORY = (
     "OpenBao: peak memory of that process",
 )
 
-_NAMES = names(50)
+_NAMES = make_entry_names(50)
 _WORKER = Path(__file__).parent / "workers/hvac.py"
 
 
-def cases(stack: ExitStack, library: Callable[..., Worker]) -> Iterator[Worker | Case | Absent]:
+def cases(stack: ExitStack, library: Callable[..., Worker]) -> Iterator[Worker | Case | SkippedCase]:
     """Everything about a server that is stopped at the end; `renamed` names those of the library's worker."""
     from harness.openbao import TOKEN, Development
 
@@ -34,7 +34,7 @@ def cases(stack: ExitStack, library: Callable[..., Worker]) -> Iterator[Worker |
     server = Development(home)
     stack.callback(server.stop)
     for number, name in enumerate(_NAMES):
-        server.api("POST", f"secret/data/{SERVICE}/{name}", {"data": {"value": made_up(number)}})
+        server.api("POST", f"secret/data/{SERVICE}/{name}", {"data": {"value": make_test_value(number)}})
     env = {**server.environment, "BAO_TOKEN": TOKEN, "VAULT_ADDR": server.address, "VAULT_TOKEN": TOKEN}
     launcher = Launcher(env)
     stack.callback(launcher.stop)
@@ -44,7 +44,7 @@ def cases(stack: ExitStack, library: Callable[..., Worker]) -> Iterator[Worker |
     own = [server.program, "kv", "get", "-field=value", f"secret/{SERVICE}/{_NAMES[0]}"]
     yield from _processes(launcher, "bao", "bao kv get", own)
     if importlib.util.find_spec("hvac") is None:
-        yield Absent("hvac", "not installed: install the PyPI package hvac")
+        yield SkippedCase("hvac", "not installed: install the PyPI package hvac")
         return
     yield Worker([sys.executable, str(_WORKER), SERVICE], env)
     yield from _processes(launcher, "hvac", "python with hvac", [sys.executable, str(_WORKER), SERVICE, _NAMES[0]])

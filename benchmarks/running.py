@@ -15,7 +15,7 @@ from projects import Project, Projects
 from readiness import Ready
 
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, Case
+from factorywager.bench.measure import Case, SkippedCase
 
 GROUPS = IMPORTED_GET, IMPORTED_RUN, TIME, MORE, MEMORY = (
     "one of an imported project's 50 secrets, from the command line",
@@ -28,7 +28,9 @@ GROUPS = IMPORTED_GET, IMPORTED_RUN, TIME, MORE, MEMORY = (
 _BIN: Final = Path(sys.executable).parent
 
 
-def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others: Projects) -> Iterator[Case | Absent]:
+def cases(
+    stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others: Projects
+) -> Iterator[Case | SkippedCase]:
     """Ours with 50 and 200 values from the store, and the others with 50."""
 
     def both(key: str, group: str, who: str, of: Project, word: str) -> Iterator[Case]:
@@ -64,7 +66,7 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
         ("varlock", "varlock run (plain text)", others.varlock, "run"),
         ("dotenvx", "dotenvx run (plain text)", others.dotenvx, "run"),
     ):
-        if isinstance(of, Absent):
+        if isinstance(of, SkippedCase):
             yield of
         else:
             yield from both(key, TIME, who, of, word)

@@ -27,7 +27,7 @@ from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.scan import scan as service
-from factorywager.scan.scan import Report, Scope
+from factorywager.scan.scan import ScanReport, Scope
 from factorywager.stores.memory import MemoryStore
 
 _ROUNDS = 7
@@ -49,7 +49,7 @@ def main() -> None:
         _memory(tree, home, values)
 
 
-def scan(operations: Operations, scope: Scope) -> Report:
+def scan(operations: Operations, scope: Scope) -> ScanReport:
     return blocking.run(service.scan(operations, scope))
 
 

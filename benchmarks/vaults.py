@@ -16,25 +16,25 @@ from pathlib import Path
 from daemons import SERVICE
 from factorywager.bench import peers
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.library import US
-from factorywager.bench.measure import Absent, Case
-from factorywager.bench.scratch import made_up, names
+from factorywager.bench.library import LIBRARY_NAME
+from factorywager.bench.measure import Case, SkippedCase
+from factorywager.bench.scratch import make_entry_names, make_test_value
 from factorywager.bench.worker import Worker
 
 FRESH, ONE, MANY = GROUPS = ("vault: one secret, a whole process", "vault: one secret", "vault: 1,000 secrets")
 
-_ENTRIES = {name: made_up(number) for number, name in enumerate(names(1000))}
+_ENTRIES = {name: make_test_value(number) for number, name in enumerate(make_entry_names(1000))}
 _NAME = next(iter(_ENTRIES))
 _PHRASE = "made up phrase"
 _WORKER = Path(__file__).parent / "workers/vaults.py"
 _PATIENCE = 120.0  # seconds for any step of the preparation
 
-_PASS = Absent("pass", "not installed: install the Debian packages pass and gnupg")
+_PASS = SkippedCase("pass", "not installed: install the Debian packages pass and gnupg")
 _NOT_INSTALLED = {
-    "keyrings.alt": Absent(
+    "keyrings.alt": SkippedCase(
         "python-keyring's EncryptedKeyring", "not installed: install the PyPI packages keyrings.alt and pycryptodome"
     ),
-    "pykeepass": Absent("pykeepass", "not installed: install the PyPI package pykeepass"),
+    "pykeepass": SkippedCase("pykeepass", "not installed: install the PyPI package pykeepass"),
 }
 
 # A whole program that reads one entry; its arguments are FILE PHRASE SERVICE NAME.
@@ -75,7 +75,7 @@ class Vaults:
             code += "Secrets('vault').set_many(sys.argv[1], json.load(sys.stdin))"
             _run(sys.executable, "-c", code, SERVICE, env=env, stdin=json.dumps(_ENTRIES))
 
-    def peers(self) -> Iterator[Worker | Case | Absent]:
+    def peers(self) -> Iterator[Worker | Case | SkippedCase]:
         """python-keyring's encrypted file and KeePass, warm and in a new process; pass in a new process only."""
         launcher = self._launcher(self.env)
         for module, absent in _NOT_INSTALLED.items():
@@ -91,10 +91,10 @@ class Vaults:
     def ours(self) -> Iterator[Case]:
         """Our vault in a new process."""
         for env, key, how in ((self.env, "vault_process", "key file"), (self.phrase_env, "vault_phrase", "passphrase")):
-            case = peers.cold(self._launcher(env), "vault", SERVICE, _NAME)
-            yield case._replace(key=f"library.{key}", group=FRESH, who=f"{US}, {how}")
+            case = peers.make_cold_start_case(self._launcher(env), "vault", SERVICE, _NAME)
+            yield case._replace(key=f"library.{key}", group=FRESH, who=f"{LIBRARY_NAME}, {how}")
 
-    def _pass(self) -> Iterator[Case | Absent]:
+    def _pass(self) -> Iterator[Case | SkippedCase]:
         program = shutil.which("pass")
         if program is None or shutil.which("gpg") is None:
             yield _PASS

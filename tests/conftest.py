@@ -17,7 +17,7 @@ import pytest
 from _pytest.runner import runtestprotocol  # private, but pytest has no other way to run a test again
 from hypothesis import HealthCheck, settings
 
-from factorywager.formats.classification import suspect
+from factorywager.formats.classification import find_suspicion
 from harness import disk, parts, quick, repeats, unsteady
 from harness.bus import Bus
 from harness.caller import FACADES, Caller, callers
@@ -227,7 +227,7 @@ def _no_skip(report: Any) -> Any:
     return report
 
 
-_SECRETS = frozenset(name for name, value in os.environ.items() if suspect(name, value))
+_SECRETS = frozenset(name for name, value in os.environ.items() if find_suspicion(name, value))
 
 # What tells programs of a bus, a screen, or where they run (stores/surroundings.py).
 _OF_THE_MACHINE = frozenset(

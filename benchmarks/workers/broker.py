@@ -26,7 +26,7 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 
 from brokering import HOST, MEMORY, PORT, RECEIVED, REQUEST, SENT, START, TOKEN
 
-from factorywager.bench.measure import Case, CaseError, timed
+from factorywager.bench.measure import Case, CaseError, time_calls
 from factorywager.bench.worker import serve
 
 _SIZE = 64_000_000
@@ -104,7 +104,7 @@ class _Client:
         """The duration of requests on a new connection that is kept: a proxy may have ended a quiet one."""
         self._connection.close()
         self.ask()
-        return timed(lambda: self.ask(path, body), count)
+        return time_calls(lambda: self.ask(path, body), count)
 
     def peak(self, count: int) -> list[float]:
         """The peak memory of the process that serves the broker's port, after long bodies."""

@@ -20,19 +20,19 @@ def main(service: str, name: str | None = None) -> None:
     if name is not None:
         get(name)
         return
-    from factorywager.bench.measure import Case, timed
-    from factorywager.bench.scratch import names
+    from factorywager.bench.measure import Case, time_calls
+    from factorywager.bench.scratch import make_entry_names
     from factorywager.bench.worker import serve
 
-    entries = names(50)
+    entries = make_entry_names(50)
     serve(
         [
-            Case("hvac.get", "OpenBao: one secret", "hvac", lambda count: timed(lambda: get(entries[0]), count)),
+            Case("hvac.get", "OpenBao: one secret", "hvac", lambda count: time_calls(lambda: get(entries[0]), count)),
             Case(
                 "hvac.get_50",
                 "OpenBao: 50 secrets",
                 "hvac",
-                lambda count: timed(lambda: [get(each) for each in entries], count),
+                lambda count: time_calls(lambda: [get(each) for each in entries], count),
                 secrets=50,
             ),
         ]

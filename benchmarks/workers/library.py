@@ -7,11 +7,11 @@ from contextlib import ExitStack
 from functools import cache
 
 from factorywager.aio import AsyncSecrets
-from factorywager.bench.floor import Floor
+from factorywager.bench.floor import DBusBaseline
 from factorywager.bench.library import AsyncCases, BlockingCases
 from factorywager.bench.measure import Case
-from factorywager.bench.peers import Environment
-from factorywager.bench.scratch import names
+from factorywager.bench.peers import EnvironmentPeers
+from factorywager.bench.scratch import make_entry_names
 from factorywager.bench.worker import serve
 from factorywager.blocking import Secrets
 
@@ -19,11 +19,11 @@ _CACHE = 3600  # seconds; longer than a benchmark takes
 
 
 def main(store: str, service: str, size: int, *kinds: str) -> None:
-    entries = names(size)
+    entries = make_entry_names(size)
     blocking = BlockingCases(Secrets(store), service, entries)
     asynchronous = AsyncCases(AsyncSecrets(store), service, entries)
     cases: list[Case] = []
-    floor = cache(Floor)
+    floor = cache(DBusBaseline)
     with ExitStack() as stack:
         for kind in kinds:
             match kind.split("_"):
@@ -40,7 +40,7 @@ def main(store: str, service: str, size: int, *kinds: str) -> None:
                 case ["set"]:
                     cases.append(blocking.set())
                 case ["environment"]:
-                    cases += stack.enter_context(Environment()).cases()
+                    cases += stack.enter_context(EnvironmentPeers()).cases()
                 case ["ping"]:
                     cases.append(floor().ping())
                 case ["daemon", "get"]:

@@ -2,13 +2,13 @@
 
 import sys
 
-from factorywager.cli.reader import read
-from factorywager.cli.registry import load
+from factorywager.cli.reader import parse_options
+from factorywager.cli.registry import load_command
 from factorywager.overview.overview import Overview
-from factorywager.ui.source import Source
+from factorywager.ui.source import OverviewSource
 
 shown: list[Overview] = []
-source = Source(read(load("ui").Options, [], "fw"))
+source = OverviewSource(parse_options(load_command("ui").Options, [], "fw"))
 source.gather(shown.append, anew=True)
 source.close()
 sys.exit(next((note for note in shown[-1].unknown if note.startswith("could not")), 0))

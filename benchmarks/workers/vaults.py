@@ -6,11 +6,11 @@ import sys
 from collections.abc import Callable
 from itertools import cycle
 
-from factorywager.bench.measure import Case, CaseError, timed
-from factorywager.bench.scratch import made_up, names
+from factorywager.bench.measure import Case, CaseError, time_calls
+from factorywager.bench.scratch import make_entry_names, make_test_value
 from factorywager.bench.worker import serve
 
-NAMES = names(1000)
+NAMES = make_entry_names(1000)
 
 
 def encrypted_keyring(file: str, phrase: str, service: str) -> tuple[str, str, Callable[[str], str | None]]:
@@ -20,7 +20,7 @@ def encrypted_keyring(file: str, phrase: str, service: str) -> tuple[str, str, C
     keyring = EncryptedKeyring()
     keyring.file_path, keyring.keyring_key = file, phrase
     for number, name in enumerate(NAMES):
-        keyring.set_password(service, name, made_up(number))
+        keyring.set_password(service, name, make_test_value(number))
     return "encrypted", "python-keyring's EncryptedKeyring", lambda name: keyring.get_password(service, name)
 
 
@@ -30,7 +30,7 @@ def keepass(file: str, phrase: str, service: str) -> tuple[str, str, Callable[[s
 
     database = create_database(file, phrase)
     for number, name in enumerate(NAMES):
-        database.add_entry(database.root_group, name, service, made_up(number), force_creation=True)
+        database.add_entry(database.root_group, name, service, make_test_value(number), force_creation=True)
     database.save()
     return "pykeepass", "pykeepass", lambda name: database.find_entries(title=name, first=True).password
 
@@ -50,8 +50,10 @@ def main(module: str, file: str, phrase: str, service: str) -> None:
 
     serve(
         [
-            Case(f"{key}.get", "vault: one secret", who, lambda count: timed(get, count)),
-            Case(f"{key}.get_1000", "vault: 1,000 secrets", who, lambda count: timed(thousand, count), secrets=1000),
+            Case(f"{key}.get", "vault: one secret", who, lambda count: time_calls(get, count)),
+            Case(
+                f"{key}.get_1000", "vault: 1,000 secrets", who, lambda count: time_calls(thousand, count), secrets=1000
+            ),
         ]
     )
 

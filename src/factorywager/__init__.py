@@ -100,10 +100,10 @@ def __getattr__(name: str) -> Any:
 
 def _without_pydantic(*_: object, **__: object) -> Any:
     """Needs the extra ``settings``."""
-    from .model.installation import with_extra
+    from .model.installation import format_extra_hint
 
     raise ModuleNotFoundError(
-        f"ProjectSource requires pydantic-settings; {with_extra('settings')}", name="pydantic_settings"
+        f"ProjectSource requires pydantic-settings; {format_extra_hint('settings')}", name="pydantic_settings"
     )
 
 

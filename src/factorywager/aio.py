@@ -21,10 +21,18 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Coroutine, Sequence
     from typing import Any, Unpack
 
-    from .api.forms import OfEntry, OfMaker, OfNames, OfValue, OfValues, OfVersion, Text
+    from .api.forms import (
+        EntrySignature,
+        GetManySignature,
+        GetOrCreateSignature,
+        SetManySignature,
+        SetSignature,
+        Text,
+        VersionSignature,
+    )
     from .api.project import More, Where
     from .model import Change, Version
-    from .model.several import Several
+    from .model.several import PartialValues
 
 T = TypeVar("T")
 
@@ -45,17 +53,17 @@ class AsyncSecrets(Asynchronous, SecretsBody):
     __doc__ = SecretsBody.__doc__
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
-        get: OfEntry[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        set: OfValue[Coroutine[Any, Any, None]]  # type: ignore[assignment]
-        delete: OfEntry[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
-        safe_get: OfEntry[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        exists: OfEntry[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
-        get_or_create: OfMaker[Coroutine[Any, Any, str], Text | Awaitable[Text]]  # type: ignore[assignment]
-        get_many: OfNames[Coroutine[Any, Any, Several[str]]]  # type: ignore[assignment]
-        set_many: OfValues[Coroutine[Any, Any, None]]  # type: ignore[assignment]
-        versions: OfEntry[Coroutine[Any, Any, builtins.list[Version]]]  # type: ignore[assignment]
-        get_version: OfVersion[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        restore: OfVersion[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        set: SetSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        delete: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+        safe_get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        exists: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+        get_or_create: GetOrCreateSignature[Coroutine[Any, Any, str], Text | Awaitable[Text]]  # type: ignore[assignment]
+        get_many: GetManySignature[Coroutine[Any, Any, PartialValues[str]]]  # type: ignore[assignment]
+        set_many: SetManySignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        versions: EntrySignature[Coroutine[Any, Any, builtins.list[Version]]]  # type: ignore[assignment]
+        get_version: VersionSignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        restore: VersionSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
 
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
@@ -77,7 +85,7 @@ class AsyncSecrets(Asynchronous, SecretsBody):
 
         Watching starts when you begin iterating.
         """
-        return self._changes(self._own_or_all(service))
+        return self._changes(self._service_or_all(service))
 
     async def _changes(self, service: str | None) -> AsyncIterator[Change]:
         watch = await self._drive(self._operations.watch(service))

@@ -22,10 +22,18 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import Unpack
 
-    from .api.forms import OfEntry, OfMaker, OfNames, OfValue, OfValues, OfVersion, Text
+    from .api.forms import (
+        EntrySignature,
+        GetManySignature,
+        GetOrCreateSignature,
+        SetManySignature,
+        SetSignature,
+        Text,
+        VersionSignature,
+    )
     from .api.project import More, Where
     from .model import Change, Version
-    from .model.several import Several
+    from .model.several import PartialValues
     from .stores.abilities import Watch
 
 T = TypeVar("T")
@@ -37,17 +45,17 @@ class Secrets(Blocking, SecretsBody):
     __doc__ = SecretsBody.__doc__
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
-        get: OfEntry[str | None]  # type: ignore[assignment]
-        set: OfValue[None]  # type: ignore[assignment]
-        delete: OfEntry[bool]  # type: ignore[assignment]
-        safe_get: OfEntry[str | None]  # type: ignore[assignment]
-        exists: OfEntry[bool]  # type: ignore[assignment]
-        get_or_create: OfMaker[str, Text]  # type: ignore[assignment]
-        get_many: OfNames[Several[str]]  # type: ignore[assignment]
-        set_many: OfValues[None]  # type: ignore[assignment]
-        versions: OfEntry[builtins.list[Version]]  # type: ignore[assignment]
-        get_version: OfVersion[str | None]  # type: ignore[assignment]
-        restore: OfVersion[None]  # type: ignore[assignment]
+        get: EntrySignature[str | None]  # type: ignore[assignment]
+        set: SetSignature[None]  # type: ignore[assignment]
+        delete: EntrySignature[bool]  # type: ignore[assignment]
+        safe_get: EntrySignature[str | None]  # type: ignore[assignment]
+        exists: EntrySignature[bool]  # type: ignore[assignment]
+        get_or_create: GetOrCreateSignature[str, Text]  # type: ignore[assignment]
+        get_many: GetManySignature[PartialValues[str]]  # type: ignore[assignment]
+        set_many: SetManySignature[None]  # type: ignore[assignment]
+        versions: EntrySignature[builtins.list[Version]]  # type: ignore[assignment]
+        get_version: VersionSignature[str | None]  # type: ignore[assignment]
+        restore: VersionSignature[None]  # type: ignore[assignment]
 
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
@@ -69,7 +77,7 @@ class Secrets(Blocking, SecretsBody):
 
         The iterator blocks until the next change. Any thread may close it.
         """
-        return Changes(self._drive(self._operations.watch(self._own_or_all(service))), self._watches)
+        return Changes(self._drive(self._operations.watch(self._service_or_all(service))), self._watches)
 
     def close(self) -> None:
         """Close the store's connections and wipe its keys from memory. The next call reconnects."""

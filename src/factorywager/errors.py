@@ -387,7 +387,7 @@ class OfflineWarning(UserWarning):
     """
 
 
-_HERE = os.path.dirname(__file__) + os.sep
+_PACKAGE_DIR = os.path.dirname(__file__) + os.sep
 
 
 def warn(warning: str | Warning, kind: type[Warning]) -> None:
@@ -396,11 +396,11 @@ def warn(warning: str | Warning, kind: type[Warning]) -> None:
 
     level = 2
     frame = sys._getframe(1)
-    while frame.f_back is not None and _is_within(frame.f_code.co_filename):
+    while frame.f_back is not None and _is_internal_file(frame.f_code.co_filename):
         level += 1
         frame = frame.f_back
-    warnings.warn(warning, kind, stacklevel=level - 1 if _is_within(frame.f_code.co_filename) else level)
+    warnings.warn(warning, kind, stacklevel=level - 1 if _is_internal_file(frame.f_code.co_filename) else level)
 
 
-def _is_within(file: str) -> bool:
-    return file.startswith(_HERE) or f"{os.sep}asyncio{os.sep}" in file
+def _is_internal_file(file: str) -> bool:
+    return file.startswith(_PACKAGE_DIR) or f"{os.sep}asyncio{os.sep}" in file

@@ -13,7 +13,7 @@ import pytest
 from audit.workshop import entries, operations, state, turned_on, verdict, write
 from factorywager.audit import checkpoints, pruning, switching, writing
 from factorywager.audit.format import note
-from factorywager.audit.format.ratchet import first
+from factorywager.audit.format.ratchet import first_step
 from factorywager.audit.format.record import NO_CODE
 from factorywager.audit.format.state import encode
 from factorywager.audit.format.tree import MerkleTree
@@ -21,7 +21,7 @@ from factorywager.audit.reading import LogReader
 from factorywager.errors import AccessDeniedError, AuthenticationError, CorruptError, NotFoundError
 from factorywager.flow.blocking import run
 from factorywager.ledger import signing
-from factorywager.ledger.signing import PublicKey, Signer
+from factorywager.ledger.signing import Signer, VerifyingKey
 from factorywager.model import Secret
 
 # The leaves and roots of the tests that certificate-transparency-go and Go's tlog share.
@@ -61,20 +61,20 @@ def test_the_roots_of_certificate_transparency(size: int) -> None:
 def test_a_note_is_signed_as_go_signs_it() -> None:
     signer = Signer(Secret(base64.b64decode(GO_KEY)[1:].hex()))
     signature = bytes.fromhex(signer.sign(GO_TEXT.encode()))
-    assert note.signed(GO_TEXT, "PeterNeumann", signer.public.raw, signature) == GO_NOTE
+    assert note.format_signed_note(GO_TEXT, "PeterNeumann", signer.public.raw, signature) == GO_NOTE
 
 
 def checkpoint(directory: Path) -> str:
     """What `audit checkpoint` prints."""
     vault = operations()
-    tree = pruning.tree_of(str(directory), run(switching.seed_of(vault, state())))
+    tree = pruning.build_tree(str(directory), run(switching.read_seed(vault, state())))
     return run(checkpoints.make(vault, state().log, tree))
 
 
-def compare(text: str, directory: Path, key: PublicKey | None = None) -> None:
+def compare(text: str, directory: Path, key: VerifyingKey | None = None) -> None:
     vault = operations()
     signed = note.read(text)
-    tree = pruning.tree_of(str(directory), run(switching.seed_of(vault, state())), signed.checkpoint.size)
+    tree = pruning.build_tree(str(directory), run(switching.read_seed(vault, state())), signed.checkpoint.size)
     checkpoints.compare(signed, key or run(signing.obtain(vault)).public, state().log, tree)
 
 
@@ -96,11 +96,11 @@ def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
     directory = turned_on()
     write(20)
     kept = checkpoint(directory)
-    seed = run(switching.seed_of(operations(), state()))
+    seed = run(switching.read_seed(operations(), state()))
     before = state()
     for path in directory.glob("*.jsonl"):
         path.unlink()
-    anew = before._replace(step=first(seed), before=NO_CODE, size=0)
+    anew = before._replace(step=first_step(seed), before=NO_CODE, size=0)
     (directory / "state").write_bytes(encode(anew))
     write(60)
     with pytest.raises(CorruptError, match="do not match the checkpoint"):
@@ -111,9 +111,9 @@ def test_a_log_that_is_off_records_that_it_was_pruned(monkeypatch: pytest.Monkey
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)
-    seed = run(switching.seed_of(operations(), state()))
-    run(switching.turn_off(rehearsing=False))
-    run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
+    seed = run(switching.read_seed(operations(), state()))
+    run(switching.turn_off(dry_run=False))
+    run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     assert verdict().faults == []
 
 
@@ -122,7 +122,7 @@ def test_a_compressed_log_is_checked_and_read_as_before(monkeypatch: pytest.Monk
     directory = turned_on()
     write(40)
     kept, before, said = checkpoint(directory), verdict(), entries()
-    packed = pruning.pack(str(directory))
+    packed = pruning.compress_segments(str(directory))
     assert packed == sorted(path.name.removesuffix(".gz") for path in directory.glob("*.gz"))
     assert len(list(directory.glob("*.jsonl"))) == 1
     for _ in range(2):  # the second one compares what the first has found whole
@@ -139,9 +139,9 @@ def test_a_pruned_log_can_still_be_checked(monkeypatch: pytest.MonkeyPatch) -> N
     directory = turned_on()
     write(40)
     kept = checkpoint(directory)
-    seed = run(switching.seed_of(operations(), state()))
+    seed = run(switching.read_seed(operations(), state()))
     for _ in range(2):
-        old = pruning.find(str(directory), seed, time.time() + 1)
+        old = pruning.find_prunable(str(directory), seed, time.time() + 1)
         assert old.segments
         run(pruning.prune(str(directory), old))
         assert len(list(directory.glob("*.jsonl"))) <= 2
@@ -156,8 +156,8 @@ def test_a_prune_that_was_killed_is_finished_by_the_next(monkeypatch: pytest.Mon
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(60)
-    seed = run(switching.seed_of(operations(), state()))
-    old = pruning.find(str(directory), seed, time.time() + 1)
+    seed = run(switching.read_seed(operations(), state()))
+    old = pruning.find_prunable(str(directory), seed, time.time() + 1)
     with monkeypatch.context() as killed:
         killed.setattr(pruning, "remove", lambda path, failures: None)
         run(pruning.prune(str(directory), old))
@@ -166,7 +166,7 @@ def test_a_prune_that_was_killed_is_finished_by_the_next(monkeypatch: pytest.Mon
     kept = checkpoint(directory)
     write(40)
     compare(kept, directory)
-    run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
+    run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     assert verdict().faults == []
     compare(checkpoint(directory), directory)
 
@@ -175,15 +175,15 @@ def test_a_file_that_stays_is_not_said_to_be_removed(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(60)
-    seed = run(switching.seed_of(operations(), state()))
-    old = pruning.find(str(directory), seed, time.time() + 1)
+    seed = run(switching.read_seed(operations(), state()))
+    old = pruning.find_prunable(str(directory), seed, time.time() + 1)
     with monkeypatch.context() as disk:
         disk.setattr(os, "unlink", _refuse)
         with pytest.raises(AccessDeniedError, match="read-only"):
             run(pruning.prune(str(directory), old))
         with pytest.raises(AccessDeniedError, match="read-only"):
-            pruning.pack(str(directory))
-    run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
+            pruning.compress_segments(str(directory))
+    run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     assert not [each for each in old.segments if Path(each.path).exists()]
     assert verdict().faults == []
 
@@ -196,15 +196,15 @@ def test_a_log_can_be_read_while_it_is_pruned_and_compressed(monkeypatch: pytest
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(60)
-    seed = run(switching.seed_of(operations(), state()))
+    seed = run(switching.read_seed(operations(), state()))
     before = [entry.record for entry in LogReader(str(directory), seed).latest()]
     latest = LogReader(str(directory), seed).latest()
     first = next(latest)
-    pruning.pack(str(directory))
+    pruning.compress_segments(str(directory))
     assert [entry.record for entry in (first, *latest)] == before
     latest = LogReader(str(directory), seed).latest()
     next(latest)
-    run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
+    run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     assert [*latest]
 
 
@@ -216,5 +216,5 @@ def test_one_record_with_a_wrong_time_makes_no_file_old(monkeypatch: pytest.Monk
         clock.setattr(writing, "time_ns", lambda: 10**18)
         while len(list(directory.glob("*.jsonl"))) == 1:
             write(1)
-    seed = run(switching.seed_of(operations(), state()))
-    assert pruning.find(str(directory), seed, time.time() - 3600).segments == []
+    seed = run(switching.read_seed(operations(), state()))
+    assert pruning.find_prunable(str(directory), seed, time.time() - 3600).segments == []

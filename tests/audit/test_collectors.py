@@ -11,9 +11,9 @@ import pytest
 
 from audit.workshop import operations, state, turned_on, write
 from factorywager.audit import pruning, switching, writing
-from factorywager.audit.format.collectors import FORMS
+from factorywager.audit.format.collectors import FORMATTERS
 from factorywager.audit.format.event import AuditEvent
-from factorywager.audit.format.record import Record
+from factorywager.audit.format.record import LogRecord
 from factorywager.cli.main import main
 from factorywager.flow.blocking import run
 from factorywager.testing.waiting import eventually
@@ -27,7 +27,7 @@ def event(end: str = "ok", name: str = HARD) -> AuditEvent:
     of = {"service": "com.example.sent", "names": [name]}
     members = {"store": "vault", "end": end, "us": 250, "by": "run", "of": of}
     who = {"pid": 4711, "uid": 1000, "program": "/usr/bin/tool", "python": "/usr/bin/python3"}
-    return AuditEvent("7c1e55d09ab24f36", Record(17, 1_800_000_000_123_456, "get", members), who)
+    return AuditEvent("7c1e55d09ab24f36", LogRecord(17, 1_800_000_000_123_456, "get", members), who)
 
 
 @pytest.mark.external
@@ -56,7 +56,7 @@ def test_rsyslog_reads_every_part(tmp_path: Path) -> None:
     daemon = subprocess.Popen([rsyslogd, "-n", "-f", str(configuration), "-i", str(tmp_path / "pid")])
     try:
         eventually(socket.exists, "rsyslogd has no socket")
-        send(socket, FORMS["syslog"](event("ERR_SECRETS_LOCKED"), "laptop"))
+        send(socket, FORMATTERS["syslog"](event("ERR_SECRETS_LOCKED"), "laptop"))
         eventually(lambda: out.exists() and out.read_text().count("\n") >= 8, "rsyslogd has not written the message")
     finally:
         daemon.terminate()
@@ -79,7 +79,7 @@ def send(path: Path, message: bytes) -> None:
 def test_the_journal_reads_every_field(tmp_path: Path) -> None:
     remote, journalctl = require("/lib/systemd/systemd-journal-remote", "journalctl")
     journal = tmp_path / "one.journal"
-    messages = FORMS["journal"](event(), "laptop") + FORMS["journal"](event("missing", "plain"), "laptop")
+    messages = FORMATTERS["journal"](event(), "laptop") + FORMATTERS["journal"](event("missing", "plain"), "laptop")
     subprocess.run([remote, f"--output={journal}", "-"], input=messages, check=True, timeout=60)
     shown = subprocess.run(
         [journalctl, f"--file={journal}", "--output=json"], capture_output=True, check=True, timeout=60
@@ -92,7 +92,7 @@ def test_the_journal_reads_every_field(tmp_path: Path) -> None:
 
 
 def test_cef_escapes_what_would_begin_another_field() -> None:
-    text = FORMS["cef"](event(), "laptop").decode()
+    text = FORMATTERS["cef"](event(), "laptop").decode()
     assert text.count("\n") == 1
     assert r'cs2=a "name"] with \= \\ | and\nlines é' in text
     assert text.startswith("CEF:0|FactoryWager|factorywager|1|get|get of a credential|2|rt=1800000000123 ")
@@ -102,7 +102,7 @@ def test_cef_escapes_what_would_begin_another_field() -> None:
 def test_a_syslog_message_has_2048_bytes_and_what_matters(name: str) -> None:
     sent = event("ERR_SECRETS_LOCKED", name)
     sent.record.members["of"]["service"] = name[:1000]
-    message = FORMS["syslog"](sent, "Büro PC").removesuffix(b"\n")
+    message = FORMATTERS["syslog"](sent, "Büro PC").removesuffix(b"\n")
     assert 1_900 < len(message) <= 2_048
     text = message.decode()
     assert " B?ro?PC factorywager 4711 get [audit@32473 log=" in text
@@ -120,13 +120,13 @@ EXPECTED = {
 @pytest.mark.parametrize("op", ["get", "list", "set", "create_many", "delete"])
 def test_ecs_expects_the_type_for_every_category(op: str) -> None:
     sent = event()
-    said = json.loads(FORMS["ecs"](sent._replace(record=sent.record._replace(op=op)), "laptop"))["event"]
+    said = json.loads(FORMATTERS["ecs"](sent._replace(record=sent.record._replace(op=op)), "laptop"))["event"]
     assert set(said["type"]) <= set.intersection(*(EXPECTED[each] for each in said["category"]))
 
 
 @pytest.mark.parametrize("form", ["ecs", "ocsf", "otlp"])
 def test_documents_are_one_line_each_and_identify_the_record(form: str) -> None:
-    line = FORMS[form](event("ERR_SECRETS_LOCKED"), "laptop")
+    line = FORMATTERS[form](event("ERR_SECRETS_LOCKED"), "laptop")
     assert line.count(b"\n") == 1
     assert "7c1e55d09ab24f36-17" in json.dumps(json.loads(line))
 
@@ -154,8 +154,8 @@ def test_an_export_says_what_it_cannot_give(
     before = {path: path.read_bytes() for path in directory.iterdir()}
     assert main(export) == 0
     write(60)
-    seed = run(switching.seed_of(operations(), state()))
-    run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
+    seed = run(switching.read_seed(operations(), state()))
+    run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     capfd.readouterr()
     assert main(export) == 0
     assert "records were removed before they could be exported" in capfd.readouterr().err
@@ -167,6 +167,6 @@ def test_an_export_says_what_it_cannot_give(
 
 def test_opentelemetry_keeps_its_scope_and_attribute_names() -> None:
     """They look like module names, but collectors' queries depend on them."""
-    (logs,) = json.loads(FORMS["otlp"](event(), "laptop"))["resourceLogs"][0]["scopeLogs"]
+    (logs,) = json.loads(FORMATTERS["otlp"](event(), "laptop"))["resourceLogs"][0]["scopeLogs"]
     assert logs["scope"] == {"name": "factorywager.audit"}
     assert {each["key"] for each in logs["logRecords"][0]["attributes"]} >= {"factorywager.entries"}

@@ -11,10 +11,10 @@ import pytest
 
 from audit.workshop import lines, put, state, store, turned_on, verdict, write
 from factorywager.audit import anchors, checks, switching, walking, writing
-from factorywager.audit.format.checking import RecordPlace, check
-from factorywager.audit.format.ratchet import after, at, first
-from factorywager.audit.format.record import CODE, NO_CODE, drafted, line, read
-from factorywager.audit.log import Log
+from factorywager.audit.format.checking import RecordPosition, check_segment
+from factorywager.audit.format.ratchet import advance_to, first_step, next_step
+from factorywager.audit.format.record import CODE, NO_CODE, decode_record, draft_record, encode_record
+from factorywager.audit.log import AuditLog
 from factorywager.cli.main import main
 from harness.repeats import often
 
@@ -25,36 +25,38 @@ def made(number: int, *, clear: bool = False) -> list[bytes]:
     """The lines of a log."""
     from audit.workshop import read_of
 
-    step, before, found = first(SEED), NO_CODE, []
+    step, before, found = first_step(SEED), NO_CODE, []
     for each in range(number):
-        found.append(line(read_of(each), step, before, 1_800_000_000_000_000 + each, clear=clear))
-        step, before = after(step), found[-1][CODE]
+        found.append(encode_record(read_of(each), step, before, 1_800_000_000_000_000 + each, clear=clear))
+        step, before = next_step(step), found[-1][CODE]
     return found
 
 
 def checked(content: bytes, limit: int = 1000) -> list[tuple[int, int, int, int]]:
-    return [tuple(damage) for damage in check(content, RecordPlace(first(SEED), NO_CODE), limit).damages]
+    return [
+        tuple(damage) for damage in check_segment(content, RecordPosition(first_step(SEED), NO_CODE), limit).damages
+    ]
 
 
 def test_keys_far_away_are_those_that_are_reached_step_by_step() -> None:
-    step = start = first(SEED)
+    step = start = first_step(SEED)
     for number in range(100):
-        assert at(start, number) == step
-        step = after(step)
+        assert advance_to(start, number) == step
+        step = next_step(step)
 
 
 def test_a_used_key_is_erased() -> None:
-    step = first(SEED)
+    step = first_step(SEED)
     key = step.key
-    assert key not in after(step).keys
-    assert key not in at(step, 40).keys
+    assert key not in next_step(step).keys
+    assert key not in advance_to(step, 40).keys
 
 
 def test_names_are_read_with_the_key_and_not_without() -> None:
     hidden = made(1)[0]
     assert b"entry-0" not in hidden
-    assert read(hidden, first(SEED)).members["of"]["names"] == ["entry-0"]
-    assert "of" not in read(hidden, None).members
+    assert decode_record(hidden, first_step(SEED)).members["of"]["names"] == ["entry-0"]
+    assert "of" not in decode_record(hidden, None).members
     assert b"entry-0" in made(1, clear=True)[0]
 
 
@@ -77,7 +79,9 @@ def test_what_was_whole_is_only_compared(monkeypatch: pytest.MonkeyPatch) -> Non
     first_verdict = verdict()
     assert first_verdict.faults == []
     seen: list[int] = []
-    monkeypatch.setattr(checks, "check", lambda data, *rest: seen.append(len(data)) or check(data, *rest))
+    monkeypatch.setattr(
+        checks, "check_segment", lambda data, *rest: seen.append(len(data)) or check_segment(data, *rest)
+    )
     assert verdict().records == first_verdict.records
     assert not any(seen)
     write(1)
@@ -104,10 +108,12 @@ def test_a_large_log_is_checked_by_several_processes(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)
-    monkeypatch.setattr(walking, "_FEW", 0)
+    monkeypatch.setattr(walking, "_PARALLEL_THRESHOLD", 0)
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(3), raising=False)
     again: list[int] = []
-    monkeypatch.setattr(checks, "check", lambda data, *rest: again.append(len(data)) or check(data, *rest))
+    monkeypatch.setattr(
+        checks, "check_segment", lambda data, *rest: again.append(len(data)) or check_segment(data, *rest)
+    )
     found = verdict()
     assert (found.faults, found.end) == ([], state().step.number)
     assert sys.platform != "linux" or not again, "what the others found whole is not checked again"
@@ -151,7 +157,7 @@ def test_removed_inserted_swapped_and_repeated_lines_are_found() -> None:
 def test_records_after_the_damage_are_still_good() -> None:
     changed = made(60)
     changed[20] = changed[20].replace(b'"ok"', b'"no"')
-    found = check(b"\n".join(changed) + b"\n", RecordPlace(first(SEED), NO_CODE), 60)
+    found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), NO_CODE), 60)
     assert len(found.whole) == 59
     assert [tuple(damage) for damage in found.damages] == [(21, 1, 20, 1)]
 
@@ -188,7 +194,7 @@ def test_a_whole_copy_from_before_in_its_place() -> None:
 
 def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
     directory = turned_on()
-    log = Log(switching.directory())
+    log = AuditLog(switching.get_log_directory())
     write(10, log)
     before = {path: path.read_bytes() for path in directory.iterdir()}
     write(10, log)
@@ -249,8 +255,12 @@ def test_nobody_accepts_his_own_change_without_the_key() -> None:
     content[5] = content[5].replace(b'"ok"', b'"no"')
     put(directory, content)
     (fault,) = verdict().faults
-    forged = line(
-        drafted("accepted", {"faults": [list(fault)]}), first(SEED), NO_CODE, 1_800_000_000_000_000, clear=True
+    forged = encode_record(
+        draft_record("accepted", {"faults": [list(fault)]}),
+        first_step(SEED),
+        NO_CODE,
+        1_800_000_000_000_000,
+        clear=True,
     )
     put(directory, [*content, forged.replace(b'{"n":0,', b'{"n":99,') + b"\n"])
     assert fault in verdict().faults
@@ -258,8 +268,8 @@ def test_nobody_accepts_his_own_change_without_the_key() -> None:
 
 def test_a_copy_that_has_grown_past_what_the_store_remembers(monkeypatch: pytest.MonkeyPatch) -> None:
     """Where the kernel remembers nothing, as after a start of the machine."""
-    monkeypatch.setattr(anchors, "of_kernel", lambda log: None)
-    monkeypatch.setattr(anchors, "_RECORDS", 20)
+    monkeypatch.setattr(anchors, "read_from_kernel", lambda log: None)
+    monkeypatch.setattr(anchors, "_INTERVAL_RECORDS", 20)
     directory = turned_on()
     before = {path: path.read_bytes() for path in directory.iterdir()}
     write(30)

@@ -12,7 +12,7 @@ from audit.workshop import SERVICE, TOKEN, entries, operations, turned_on, verdi
 from factorywager import AsyncSecrets, Secrets, audit
 from factorywager.audit import anchors, switching
 from factorywager.audit.format.state import REQUIRED
-from factorywager.audit.log import Log
+from factorywager.audit.log import AuditLog
 from factorywager.errors import ArgumentValueError, DeadlineError, NotFoundError, UnrecordedError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
@@ -123,7 +123,7 @@ def test_off_holds_at_once_and_on_within_seconds(monkeypatch: pytest.MonkeyPatch
     vault = operations()
     run(vault.set(TOKEN, Secret("made-up")))
     before = len(entries())
-    run(switching.turn_off(rehearsing=False))
+    run(switching.turn_off(dry_run=False))
     run(vault.get(TOKEN))
     assert len(entries()) == before + 1
     run(switching.turn_on(operations(), 0))
@@ -159,12 +159,12 @@ def test_a_program_can_demand_a_log_that_is_not_there() -> None:
 def test_a_change_is_done_though_the_store_cannot_remember_the_log(monkeypatch: pytest.MonkeyPatch) -> None:
     """A process that was stopped (Ctrl-Z) may hold the log's lock."""
 
-    def stopped(log: Log) -> Flow[None]:
+    def stopped(log: AuditLog) -> Flow[None]:
         yield from ()
         raise DeadlineError("another process uses the audit log")
 
     turned_on()
     monkeypatch.setattr(anchors, "is_due", lambda state: True)
-    monkeypatch.setattr(Log, "anchored", stopped)
+    monkeypatch.setattr(AuditLog, "mark_anchored", stopped)
     run(operations().set(TOKEN, Secret("made-up")))
     assert entries()[-1].record.op == "set"

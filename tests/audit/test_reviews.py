@@ -9,13 +9,13 @@ import pytest
 
 from audit.workshop import SERVICE, turned_on, write
 from factorywager.audit import switching, writing
-from factorywager.audit.commands.report import counts
+from factorywager.audit.commands.report import count_by_clause
 from factorywager.audit.format.event import AuditEvent
-from factorywager.audit.format.record import Record
-from factorywager.audit.log import Log
-from factorywager.audit.reviewing import Novelty, review
+from factorywager.audit.format.record import LogRecord
+from factorywager.audit.log import AuditLog
+from factorywager.audit.reviewing import Novelty, find_unusual_events
 from factorywager.blocking import Secrets
-from factorywager.cli.main import STOPPED, main
+from factorywager.cli.main import EXIT_INTERRUPTED, main
 
 HOUR = 3600
 NOON = 1_800_014_400  # 12:00 UTC
@@ -24,7 +24,7 @@ NOON = 1_800_014_400  # 12:00 UTC
 def event(seconds: int, program: str = "app", name: str = "token", end: str = "ok", op: str = "get") -> AuditEvent:
     members = {"end": end, "of": {"service": "com.example", "names": [name]}}
     return AuditEvent(
-        "log", Record(0, seconds * 1_000_000, op, members), {"program": f"/usr/bin/{program}", "uid": 1000}
+        "log", LogRecord(0, seconds * 1_000_000, op, members), {"program": f"/usr/bin/{program}", "uid": 1000}
     )
 
 
@@ -38,7 +38,7 @@ def test_what_is_new_is_remarkable_once() -> None:
         event(NOON + 4, end="ERR_SECRETS_LOCKED"),
         event(NOON + 15 * HOUR),
     ]
-    found = review(((each, True) for each in [*usual, *later]), NOON)
+    found = find_unusual_events(((each, True) for each in [*usual, *later]), NOON)
     assert [(each.why, each.event) for each in found] == [
         (Novelty.PROGRAM, later[1]),
         (Novelty.ENTRY, later[3]),
@@ -48,11 +48,15 @@ def test_what_is_new_is_remarkable_once() -> None:
 
 
 def test_a_changed_record_is_remarkable() -> None:
-    assert [each.why for each in review([(event(NOON), False)], 0)] == [Novelty.DAMAGED]
+    assert [each.why for each in find_unusual_events([(event(NOON), False)], 0)] == [Novelty.DAMAGED]
 
 
 def test_a_record_counts_for_every_clause_that_wants_it() -> None:
-    read, failed, written = counts([event(NOON)]), counts([event(NOON, end="failed")]), counts([event(NOON, op="set")])
+    read, failed, written = (
+        count_by_clause([event(NOON)]),
+        count_by_clause([event(NOON, end="failed")]),
+        count_by_clause([event(NOON, op="set")]),
+    )
     assert read == [1, 0, 0, 0, 0, 0, 0]
     assert failed == [1, 0, 0, 1, 0, 0, 0]
     assert written == [0, 0, 0, 0, 1, 0, 0]
@@ -65,7 +69,7 @@ def test_follow_prints_each_new_record_and_no_earlier_one(
     write(2)
     pauses = iter((lambda: write(3), lambda: None, lambda: write(1), _interrupted))
     monkeypatch.setattr("factorywager.audit.commands.show.sleep", lambda _: next(pauses)())
-    assert main(["audit", "show", "--follow", "--json", "--service", SERVICE]) == STOPPED
+    assert main(["audit", "show", "--follow", "--json", "--service", SERVICE]) == EXIT_INTERRUPTED
     said = [json.loads(line) for line in capfdbinary.readouterr().out.splitlines()]
     assert [each["names"] for each in said] == [["entry-0"], ["entry-1"], ["entry-2"], ["entry-0"]]
     assert all(each["trusted"] for each in said)
@@ -83,12 +87,14 @@ def test_a_program_with_another_clock_hides_nothing(
     write(2)
     with monkeypatch.context() as clock:
         clock.setattr(writing, "time_ns", lambda: 10**18)
-        write(1, Log(switching.directory()))
+        write(1, AuditLog(switching.get_log_directory()))
     assert main(["audit", "show", "--since", "1h", "--json", "--service", SERVICE]) == 0
     assert [each["names"] for each in json.loads(capfd.readouterr().out)] == [["entry-0"], ["entry-1"], ["entry-0"]]
     now = int(time.time())
     faked = event(now - 900 * HOUR, "backdoor")
-    found = review([(each, True) for each in [event(now - 9), event(now - 2), faked, event(now - 1)]], now - 5)
+    found = find_unusual_events(
+        [(each, True) for each in [event(now - 9), event(now - 2), faked, event(now - 1)]], now - 5
+    )
     assert [each.event for each in found] == [faked]
 
 

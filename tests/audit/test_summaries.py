@@ -18,24 +18,24 @@ from typing import Any
 import pytest
 
 from factorywager.audit import pruning, summaries, summary_files, switching, writing
-from factorywager.audit.format.record import RecordDraft, drafted, time_of
-from factorywager.audit.format.state import CLEAR
-from factorywager.audit.log import Log
-from factorywager.audit.reading import Clock, LogReader, events, find_window
-from factorywager.audit.segments import Segment, segments
+from factorywager.audit.format.record import RecordDraft, draft_record, peek_time
+from factorywager.audit.format.state import CLEAR_NAMES
+from factorywager.audit.log import AuditLog
+from factorywager.audit.reading import LogReader, TimeCutoff, find_window, iter_events
+from factorywager.audit.segments import Segment, list_segments
 from factorywager.cli.main import main
 from factorywager.errors import StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.health.attention import is_use
 from factorywager.model import Ref
-from factorywager.overview.usage import Usage, count_usage
+from factorywager.overview.usage import EntryUsage, count_usage
 
 from .workshop import SERVICE, _quiet, state, turned_on, verdict
 
 pytestmark = pytest.mark.usefixtures("own_environment")
 
 DAY = timedelta(days=1)
-Answer = tuple[dict[Ref, Usage], bool]
+Answer = tuple[dict[Ref, EntryUsage], bool]
 
 
 class History:
@@ -48,32 +48,34 @@ class History:
         self._random = random.Random(50)
         monkeypatch.setattr(writing, "time_ns", lambda: int(self.clock.timestamp()) * 10**9)
         monkeypatch.setattr(writing, "_SEGMENT_BYTES", 5_000)
-        monkeypatch.setattr(summaries, "_SETTLED", 10**18)
-        read = summaries.read
-        monkeypatch.setattr(summaries, "read", lambda line, step: self.decoded.append(line) or read(line, step))
+        monkeypatch.setattr(summaries, "_SETTLE_NANOSECONDS", 10**18)
+        read = summaries.decode_record
+        monkeypatch.setattr(
+            summaries, "decode_record", lambda line, step: self.decoded.append(line) or read(line, step)
+        )
         self.begin(*switches)
 
     def begin(self, *switches: int) -> None:
         self.directory = turned_on(*switches)
-        self.seed = run(switching.seed_of(_quiet(), state()))
+        self.seed = run(switching.read_seed(_quiet(), state()))
         for _ in range(28):
             self.clock += 4 * DAY
             self.append(2)
 
     def append(self, number: int) -> None:
         who = f"process-{self._random.randrange(10**9)}"
-        program = drafted("who", {"who": who, "program": self._random.choice(["/bin/api", "worker", "fw"])})
+        program = draft_record("who", {"who": who, "program": self._random.choice(["/bin/api", "worker", "fw"])})
         self.write(program, *(self._draw_record(who) for _ in range(number)))
 
     def write(self, *drafts: RecordDraft) -> None:
-        with closing(Log(str(self.directory))) as log:
+        with closing(AuditLog(str(self.directory))) as log:
             run(log.write(drafts))
 
     def _draw_record(self, who: str) -> RecordDraft:
         names = self._random.sample("abcde", self._random.randint(1, 3))
         op, by = self._random.choice([("get", ""), ("get_many", "run"), ("get", "scan"), ("set", ""), ("cached", "")])
         of = {"reads": [[name, name, 3] for name in names]} if op == "cached" else {"service": SERVICE, "names": names}
-        return drafted(op, {"who": who, "end": "ok", **({"by": by} if by else {})}, of)
+        return draft_record(op, {"who": who, "end": "ok", **({"by": by} if by else {})}, of)
 
     def summarize(self, now: datetime, since: datetime) -> Answer:
         activity = summaries.summarize_log(str(self.directory), self.seed, since.timestamp())
@@ -84,7 +86,7 @@ class History:
         last: dict[Ref, tuple[int, str]] = {}
         days: dict[Ref, Counter[int]] = defaultdict(Counter)
         programs: dict[Ref, Counter[str]] = defaultdict(Counter)
-        for event, _ in events("", LogReader(str(self.directory), self.seed).latest(since.timestamp())):
+        for event, _ in iter_events("", LogReader(str(self.directory), self.seed).latest(since.timestamp())):
             moment = event.record.time
             for ref in event.refs if is_use(event.record.op, event.record.members.get("by", "")) else ():
                 if moment > last.get(ref, (0, ""))[0]:
@@ -92,11 +94,11 @@ class History:
                 days[ref][max(0, int((now.timestamp() - moment / 1e6) // 86_400))] += 1
                 programs[ref][event.program] += 1
         usage = {
-            ref: Usage(datetime.fromtimestamp(moment / 1e6, UTC), program, days[ref], programs[ref])
+            ref: EntryUsage(datetime.fromtimestamp(moment / 1e6, UTC), program, days[ref], programs[ref])
             for ref, (moment, program) in last.items()
         }
-        clock = Clock(since.timestamp())
-        times = [time_of(line) for part in segments(str(self.directory)) for line in part.data().split(b"\n")]
+        clock = TimeCutoff(since.timestamp())
+        times = [peek_time(line) for part in list_segments(str(self.directory)) for line in part.data().split(b"\n")]
         return usage, any(moment and clock.is_before(moment) for moment in times)
 
     def compare(self) -> int:
@@ -150,7 +152,7 @@ def test_the_window_begins_where_the_clock_says() -> None:
     for _ in range(2000):
         times = [draw.choices(choices, k=draw.randrange(4)) for _ in range(3)]
         since = now + draw.choice([-10, -6, -5, -2, 3]) * 86_400
-        clock = Clock(since)
+        clock = TimeCutoff(since)
         lines = [(at, line, moment) for at, part in enumerate(times) for line, moment in enumerate(part, 1)]
         earlier = [(at, line) for at, line, moment in lines if moment and clock.is_before(moment)]
         assert find_window(times, since) == max(earlier, default=(0, 0))
@@ -158,17 +160,17 @@ def test_the_window_begins_where_the_clock_says() -> None:
 
 def test_a_process_that_is_described_late_or_twice(history: History) -> None:
     history.append(30)  # the rest is in one segment
-    history.write(drafted("get", {"who": "late"}, {"service": SERVICE, "names": ["z"]}))
+    history.write(draft_record("get", {"who": "late"}, {"service": SERVICE, "names": ["z"]}))
     history.compare()
     for program in ("first", "second"):
-        history.write(drafted("who", {"who": "late", "program": program}))
+        history.write(draft_record("who", {"who": "late", "program": program}))
         history.compare()
         assert history.summarize(history.now, history.now - 90 * DAY)[0][Ref(SERVICE, "z")].program == program
 
 
 @pytest.mark.parametrize("cut", [1, 40])
 def test_a_torn_last_line_is_read_again(history: History, cut: int) -> None:
-    history.write(drafted("get", {"who": "test"}, {"service": SERVICE, "names": ["z"]}))
+    history.write(draft_record("get", {"who": "test"}, {"service": SERVICE, "names": ["z"]}))
     last = history.list_files()[-1]
     whole = last.read_bytes()
     for content in (whole[:-cut], whole, whole[:-cut]):
@@ -179,9 +181,9 @@ def test_a_torn_last_line_is_read_again(history: History, cut: int) -> None:
 
 
 def test_compressing_keeps_summaries_and_pruning_removes_them(history: History) -> None:
-    assert pruning.pack(str(history.directory))
+    assert pruning.compress_segments(str(history.directory))
     assert history.compare() == 0
-    old = pruning.find(str(history.directory), history.seed, (history.now - 40 * DAY).timestamp())
+    old = pruning.find_prunable(str(history.directory), history.seed, (history.now - 40 * DAY).timestamp())
     assert old.segments
     run(pruning.prune(str(history.directory), old))
     assert not {path.stem for path in history.list_files("summary")} & {part.name[:8] for part in old.segments}
@@ -230,7 +232,7 @@ def test_another_key_reads_no_names_from_summaries(history: History) -> None:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="every segment is hashed there")
 def test_unchanged_files_are_not_opened(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(summaries, "_SETTLED", 0)
+    monkeypatch.setattr(summaries, "_SETTLE_NANOSECONDS", 0)
     history.compare()
     opened: list[str] = []
     with monkeypatch.context() as counting:
@@ -284,7 +286,7 @@ def test_a_full_disk_only_costs_time(history: History, monkeypatch: pytest.Monke
     def fail(*_: object) -> None:
         raise StorageFullError("a mock of a full disk")
 
-    monkeypatch.setattr(summary_files, "write_over", fail)
+    monkeypatch.setattr(summary_files, "write_atomically", fail)
     history.append(4)
     assert history.compare() == history.compare() > 0
 
@@ -303,7 +305,7 @@ def test_summaries_are_private_and_follow_no_link(history: History, tmp_path: Pa
 
 
 def test_malformed_records_cause_no_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
-    history = History(monkeypatch, CLEAR)
+    history = History(monkeypatch, CLEAR_NAMES)
     history.compare()
     expected = history.summarize(history.now, history.now - 90 * DAY)
     moment = int(history.now.timestamp() * 1e6)

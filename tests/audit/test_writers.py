@@ -18,7 +18,7 @@ from factorywager import audit
 from factorywager.audit import format as protocol
 from factorywager.audit import log as log_module
 from factorywager.audit import switching, writing
-from factorywager.audit.log import Log
+from factorywager.audit.log import AuditLog
 from factorywager.errors import CorruptError, DeadlineError, ObserverWarning, StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
@@ -44,7 +44,7 @@ def test_eight_processes_keep_order_and_completeness() -> None:
 @pytest.mark.unmeasured  # a child forked while another thread holds the tracer's lock would wait for it
 def test_threads_and_a_child_share_one_log() -> None:
     turned_on()
-    log = Log(switching.directory())
+    log = AuditLog(switching.get_log_directory())
     threads = [threading.Thread(target=write, args=(50, log)) for _ in range(4)]
     for thread in threads:
         thread.start()
@@ -66,7 +66,7 @@ def test_killed_at_any_line_nothing_that_was_acknowledged_is_lost(tmp_path: Path
     done = tmp_path / "done"
 
     def work(at: int) -> None:
-        log = Log(switching.directory())
+        log = AuditLog(switching.get_log_directory())
         with done.open("ab", buffering=0) as acknowledged:
             run(log.write([read_of(0)]))
             die_at_line(at, audit, protocol)
@@ -110,7 +110,7 @@ def test_the_next_writer_says_that_the_end_was_cut_off() -> None:
 def test_a_file_that_was_rotated_away_gets_no_more_records() -> None:
     """As logrotate does it, while two programs have the log open."""
     directory = turned_on()
-    logs = [Log(str(directory)) for _ in range(2)]
+    logs = [AuditLog(str(directory)) for _ in range(2)]
     for log in logs:
         write(2, log)
     (directory / "00000001.jsonl").rename(directory / "00000001.jsonl.1")
@@ -122,22 +122,22 @@ def test_a_file_that_was_rotated_away_gets_no_more_records() -> None:
 
 
 def test_a_writer_that_was_stopped_is_waited_for_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(log_module, "_PATIENCE", 0.1)
+    monkeypatch.setattr(log_module, "_LOCK_TIMEOUT", 0.1)
     turned_on()
     ready, told = os.pipe()
     release, end = os.pipe()
 
     def hold() -> None:
-        run(Log(switching.directory()).hold())
+        run(AuditLog(switching.get_log_directory()).acquire())
         os.write(told, b"1")
         os.read(release, 1)
 
     child = fork(hold)
     os.read(ready, 1)
-    log = Log(switching.directory())
+    log = AuditLog(switching.get_log_directory())
     with pytest.raises(DeadlineError, match="another process to unlock the audit log"):
         run(log.write([read_of(1)]))
-    monkeypatch.setattr(log_module, "_PATIENCE", 3600)
+    monkeypatch.setattr(log_module, "_LOCK_TIMEOUT", 3600)
     with pytest.raises(DeadlineError):
         run(log.write([read_of(1)]))
     os.write(end, b"1")
@@ -148,7 +148,7 @@ def test_a_writer_that_was_stopped_is_waited_for_once(monkeypatch: pytest.Monkey
 def test_a_record_takes_few_calls() -> None:
     """Every operation pays for them, so this counts what a time would only show on a quiet machine."""
     turned_on()
-    log = Log(switching.directory())
+    log = AuditLog(switching.get_log_directory())
     write(1, log)
     draft, calls = read_of(1), Counter[str]()
 
@@ -193,7 +193,7 @@ def test_a_full_disk(small_disk: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(small_disk / "home"))
     turned_on()
     filler = fill(small_disk)
-    log = Log(switching.directory())
+    log = AuditLog(switching.get_log_directory())
     with pytest.raises(StorageFullError):
         run(log.write(map(read_of, range(1_000))))
     written = state().step.number

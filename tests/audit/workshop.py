@@ -8,16 +8,16 @@ from pathlib import Path
 
 from factorywager import chain as core
 from factorywager.audit import switching
-from factorywager.audit.format.record import RecordDraft, drafted
+from factorywager.audit.format.record import RecordDraft, draft_record
 from factorywager.audit.format.state import LogState
-from factorywager.audit.log import Log
+from factorywager.audit.log import AuditLog
 from factorywager.audit.reading import AuditEntry, LogReader
 from factorywager.audit.verifying import LogVerdict, verify
-from factorywager.audit.writing import look
-from factorywager.chain.links import Links
+from factorywager.audit.writing import read_log_state
+from factorywager.chain.links import MiddlewareStack
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.model.operation import NOBODY
+from factorywager.model.operation import ANONYMOUS_CALLER
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 
@@ -35,41 +35,43 @@ def turned_on(*switches: int) -> Path:
     vault = operations()
     run(switching.turn_on(vault, sum(switches)))
     vault.close()
-    return Path(switching.directory())
+    return Path(switching.get_log_directory())
 
 
 def state() -> LogState:
-    found = look(switching.directory())
+    found = read_log_state(switching.get_log_directory())
     assert found is not None
     return found
 
 
 def verdict() -> LogVerdict:
     """What a check says, by somebody whose own look at the key is not recorded."""
-    return run(verify(_quiet(), switching.directory(), state()))
+    return run(verify(_quiet(), switching.get_log_directory(), state()))
 
 
 def entries() -> list[AuditEntry]:
     """All records but those that only help to read the others, the first one first."""
-    reader = LogReader(switching.directory(), run(switching.seed_of(_quiet(), state())))
+    reader = LogReader(switching.get_log_directory(), run(switching.read_seed(_quiet(), state())))
     return [entry for entry in reader.latest() if entry.record.op not in ("head", "who")][::-1]
 
 
-def _quiet() -> core.ChainedOperations:
+def _quiet() -> core.BaseOperations:
     """The vault, without the link that records: a check must not change what it checks."""
     store = VaultStore(os.environ["FACTORYWAGER_HOME"])
-    return core.ChainedOperations(store, Links([]), timeout=30, interactive=False, strict=False, caller=NOBODY)
+    return core.BaseOperations(
+        store, MiddlewareStack([]), timeout=30, interactive=False, strict=False, caller=ANONYMOUS_CALLER
+    )
 
 
-def write(number: int, log: Log | None = None) -> None:
+def write(number: int, log: AuditLog | None = None) -> None:
     """Record that many made-up reads."""
-    log = log or Log(switching.directory())
+    log = log or AuditLog(switching.get_log_directory())
     for at in range(number):
         run(log.write([read_of(at)]))
 
 
 def read_of(number: int) -> RecordDraft:
-    return drafted("get", {"who": "test", "end": "ok"}, {"service": SERVICE, "names": [f"entry-{number}"]})
+    return draft_record("get", {"who": "test", "end": "ok"}, {"service": SERVICE, "names": [f"entry-{number}"]})
 
 
 def lines(directory: Path) -> list[bytes]:

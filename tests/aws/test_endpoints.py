@@ -12,7 +12,7 @@ from botocore.loaders import Loader, create_loader
 from botocore.session import Session
 
 from factorywager.flow import Deadline, blocking
-from factorywager.stores.aws.endpoints import of_users, standard
+from factorywager.stores.aws.endpoints import build_regional_host, find_global_endpoint
 from factorywager.stores.aws.identity import PARAMETERS, SECRETS, TOKENS, AwsIdentity, AwsService
 from factorywager.stores.store import Terms
 
@@ -70,7 +70,7 @@ def test_a_region_s_own_endpoints(service: AwsService, loader: Loader) -> None:
     for region in REGIONS:
         for fips, both in ((False, False), (True, False), (False, True), (True, True)):
             wanted = provider.resolve_endpoint(Region=region, UseFIPS=fips, UseDualStack=both).url
-            assert f"https://{standard(service.name, region, fips=fips, both=both)}" == wanted
+            assert f"https://{build_regional_host(service.name, region, fips=fips, dualstack=both)}" == wanted
 
 
 @pytest.mark.parametrize("service", ["iam", "sts"])
@@ -79,7 +79,7 @@ def test_the_endpoints_that_know_a_partition_s_users(service: str, loader: Loade
     provider = EndpointProvider(rules, loader.load_data("partitions"))
     for region in REGIONS:
         for fips in (False, True) if region.startswith(("eu-central", "us-")) and "isof" not in region else (False,):
-            host, home = of_users(service, region, fips=fips)
+            host, home = find_global_endpoint(service, region, fips=fips)
             found = provider.resolve_endpoint(Region=home, UseFIPS=fips, UseDualStack=False)
             schemes = found.properties.get("authSchemes", [{"signingRegion": home}])
             assert (f"https://{host}", home) == (found.url, schemes[0]["signingRegion"])

@@ -18,8 +18,8 @@ from factorywager import Secrets
 from factorywager.errors import AuthenticationError, FallbackWarning, InteractionNotAllowedError, LockedError
 from factorywager.flow import Deadline, Flow, Work, request
 from factorywager.flow.blocking import run
-from factorywager.flow.together import Together
-from factorywager.leases.aws import AwsLender
+from factorywager.flow.together import Gather
+from factorywager.leases.aws import AwsLeaseIssuer
 from factorywager.model import Secret
 from factorywager.stores.aws import mfa
 from factorywager.stores.aws.store import AwsStore
@@ -125,7 +125,7 @@ def read(profile: str = "work", *, interactive: bool = True) -> str | None:
 
 
 def lease(*, interactive: bool = True, **means: str) -> str:
-    lender = AwsLender(means, {}, None)
+    lender = AwsLeaseIssuer(means, {}, None)
     try:
         return run(lender.obtain(Secret("-"), Terms(Deadline(60), interactive))).values["aws_access_key_id"].reveal()
     finally:
@@ -215,7 +215,7 @@ def test_a_session_that_cannot_be_cached_is_still_used(aws: MockAws, monkeypatch
     def fail() -> None:
         raise LockedError("the keyring is locked")
 
-    monkeypatch.setattr(mfa, "open_own", fail)
+    monkeypatch.setattr(mfa, "open_user_store", fail)
     with pytest.warns(FallbackWarning, match="cannot cache the AWS session"):
         assert read() == "example"
 
@@ -276,7 +276,7 @@ def test_typing_does_not_count_towards_the_timeout(aws: MockAws, monkeypatch: py
     monkeypatch.setattr(request, "_pauses", [])
     monkeypatch.setattr(KeyPrompt, "ask_code", type_slowly)
     deadline = Deadline(60)
-    assert Together([source(), source()], deadline, "no response").perform() == [("example", None)] * 2
+    assert Gather([source(), source()], deadline, "no response").perform() == [("example", None)] * 2
     assert (aws.asked, deadline.passed) == ([SERIAL], False)
     clock.ahead += 60
     assert deadline.passed

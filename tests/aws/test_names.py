@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
-from factorywager.stores.aws.names import TOP, ref_of, secret_of
+from factorywager.stores.aws.names import ROOT_SERVICE, decode_ref, encode_secret_name
 
 pytestmark = pytest.mark.external
 
@@ -19,20 +19,20 @@ ODD = st.text("ab/=+4F ü.", min_size=1, max_size=8)
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
 def test_every_entry_has_a_name_and_comes_back(service: str, name: str) -> None:
-    secret = secret_of(Ref(service, name))
+    secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch(r"[A-Za-z0-9/_+=.@-]+", secret)  # API reference, CreateSecret, Name
-    assert ref_of(secret) in (Ref(service, name), None)
+    assert decode_ref(secret) in (Ref(service, name), None)
 
 
 @given(secret=st.text("ab/=+4F.@-", min_size=1, max_size=12))
 def test_no_two_secrets_are_one_entry(secret: str) -> None:
-    ref = ref_of(secret)
-    assert ref is None or secret_of(ref) == secret
+    ref = decode_ref(secret)
+    assert ref is None or encode_secret_name(ref) == secret
 
 
 def test_names_that_others_give() -> None:
-    assert ref_of("prod/db/password") == Ref("prod/db", "password")
-    assert ref_of("token") == Ref(TOP, "token")
-    assert ref_of("shop/a=b") == Ref("shop", "a=b")
-    assert secret_of(Ref("com.example.shop", "user@example.com")) == "com.example.shop/user@example.com"
-    assert secret_of(Ref("shop", "a/b ü")) == "shop/a=2Fb=20=C3=BC"
+    assert decode_ref("prod/db/password") == Ref("prod/db", "password")
+    assert decode_ref("token") == Ref(ROOT_SERVICE, "token")
+    assert decode_ref("shop/a=b") == Ref("shop", "a=b")
+    assert encode_secret_name(Ref("com.example.shop", "user@example.com")) == "com.example.shop/user@example.com"
+    assert encode_secret_name(Ref("shop", "a/b ü")) == "shop/a=2Fb=20=C3=BC"

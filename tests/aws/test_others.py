@@ -11,7 +11,7 @@ from factorywager.blocking import Secrets
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
-from factorywager.stores.aws.names import secret_of
+from factorywager.stores.aws.names import encode_secret_name
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.store import Terms
 from harness.aws import Moto
@@ -46,7 +46,7 @@ def test_secrets_that_aws_manages(secrets: Secrets, store: AwsStore, server: Mot
 def test_an_entry_with_such_a_name_stays_where_it_was(secrets: Secrets, server: Moto) -> None:
     """Its secret is the one that earlier versions have made."""
     aws = server.client("secretsmanager")
-    own = secret_of(Ref(SERVICE, "wow!"))
+    own = encode_secret_name(Ref(SERVICE, "wow!"))
     assert own == f"{SERVICE}/wow=21"
     aws.create_secret(Name=own, SecretString="one")
     assert secrets.get("wow!") == "one"

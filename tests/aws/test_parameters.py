@@ -40,7 +40,7 @@ class TestParameters(StoreConformance):
 @given(st.text(min_size=1, max_size=20), st.text(min_size=1, max_size=20))
 def test_every_entry_has_a_name_of_its_own(service: str, name: str) -> None:
     if Ref.possible(service, name):
-        assert parameters.ref_of(parameters.parameter_of(Ref(service, name))) == (service, name)
+        assert parameters.decode_ref(parameters.encode_parameter_name(Ref(service, name))) == (service, name)
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_every_entry_has_a_name_of_its_own(service: str, name: str) -> None:
     ],
 )
 def test_names_stay_readable(ref: Ref, parameter: str) -> None:
-    assert parameters.parameter_of(ref) == parameter
+    assert parameters.encode_parameter_name(ref) == parameter
 
 
 @pytest.mark.long
@@ -98,5 +98,5 @@ def test_a_write_keeps_the_key_and_the_rest(store: ParameterStore, server: Moto)
 
 
 def test_the_longest_name_has_room_for_the_arn() -> None:
-    assert parameters.possible("/" + "x" * 966)
-    assert not parameters.possible("/" + "x" * 967)
+    assert parameters.is_valid_name("/" + "x" * 966)
+    assert not parameters.is_valid_name("/" + "x" * 967)

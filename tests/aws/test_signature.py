@@ -9,7 +9,7 @@ import pytest
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from factorywager.stores.aws.signature import AwsCredentials, signed
+from factorywager.stores.aws.signature import AwsCredentials, sign_headers
 
 pytestmark = pytest.mark.external
 
@@ -30,6 +30,6 @@ def test_as_botocore_signs(token: str | None, host: str, body: bytes, monkeypatc
     )
     login = AwsCredentials("AKIDEXAMPLE", "made-up/key+too", token)
     botocore.auth.SigV4Auth(Credentials(*login), "secretsmanager", "eu-central-1").add_auth(request)
-    ours = signed("secretsmanager", target, body, login, "eu-central-1", host, NOW)
+    ours = sign_headers("secretsmanager", target, body, login, "eu-central-1", host, NOW)
     assert ours["authorization"] == request.headers["Authorization"]
     assert ours["x-amz-date"] == request.headers["X-Amz-Date"]

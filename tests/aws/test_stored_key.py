@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.errors import CorruptError
 from factorywager.model import Secret
-from factorywager.stores.aws.stored_key import StoredKey, members, stored_key
+from factorywager.stores.aws.stored_key import StoredKey, parse_credential_fields, parse_stored_key
 
 pytestmark = pytest.mark.external
 
@@ -29,7 +29,7 @@ LINES = f"aws_access_key_id = {KEY}\naws_secret_access_key={SECRET}\n"
     ids=["export-credentials", "sts", "escaped", "profile", "shell"],
 )
 def test_a_key_is_found(text: str, token: str | None, region: str) -> None:
-    assert stored_key(Secret(text)) == StoredKey(KEY, SECRET, token, region)
+    assert parse_stored_key(Secret(text)) == StoredKey(KEY, SECRET, token, region)
 
 
 @pytest.mark.parametrize(
@@ -43,14 +43,16 @@ def test_a_key_is_found(text: str, token: str | None, region: str) -> None:
 )
 def test_what_is_no_key(text: str, said: str) -> None:
     with pytest.raises(CorruptError, match=said) as caught:
-        stored_key(Secret(text))
+        parse_stored_key(Secret(text))
     assert SECRET not in f"{caught.value!r} {caught.value.hint}"
 
 
 def test_an_end_is_read_in_both_spellings() -> None:
-    assert members("expiration = 2026-12-22 08:00:00+00:00\n") == {"Expiration": "2026-12-22 08:00:00+00:00"}
-    assert members('{"Expiration": "2026-12-22T08:00:00Z"}') == {"Expiration": "2026-12-22T08:00:00Z"}
+    assert parse_credential_fields("expiration = 2026-12-22 08:00:00+00:00\n") == {
+        "Expiration": "2026-12-22 08:00:00+00:00"
+    }
+    assert parse_credential_fields('{"Expiration": "2026-12-22T08:00:00Z"}') == {"Expiration": "2026-12-22T08:00:00Z"}
 
 
 def test_a_key_is_not_shown() -> None:
-    assert SECRET not in repr(stored_key(Secret(LINES)))
+    assert SECRET not in repr(parse_stored_key(Secret(LINES)))

@@ -12,9 +12,9 @@ from factorywager.entries.purging import purge
 from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
-from factorywager.stores.azure.names import ref_of, secret_of
+from factorywager.stores.azure.names import decode_ref, encode_secret_name
 from factorywager.stores.azure.store import AzureStore
-from factorywager.stores.azure.translate import resource_of
+from factorywager.stores.azure.translate import parse_resource
 from harness.azure import TOKEN, KeyVault, refusal
 
 SERVICE = "com.example.azure"
@@ -27,12 +27,13 @@ def secrets(store: AzureStore) -> Iterator[Secrets]:
 
 
 def test_names() -> None:
-    assert secret_of(Ref("/", "DbPassword")) == "DbPassword"
-    assert secret_of(Ref("shop", "DB_URL")).startswith("shop-db-url-")
-    assert secret_of(Ref("shop", "DB_URL")) != secret_of(Ref("shop", "db_url"))
-    assert ref_of({"id": "https://x/secrets/DbPassword/1"}) == Ref("/", "DbPassword")
+    assert encode_secret_name(Ref("/", "DbPassword")) == "DbPassword"
+    assert encode_secret_name(Ref("shop", "DB_URL")).startswith("shop-db-url-")
+    assert encode_secret_name(Ref("shop", "DB_URL")) != encode_secret_name(Ref("shop", "db_url"))
+    assert decode_ref({"id": "https://x/secrets/DbPassword/1"}) == Ref("/", "DbPassword")
     assert (
-        ref_of({"id": "https://x/secrets/a/1", "tags": {"factorywager-service": "s", "factorywager-name": "n"}}) is None
+        decode_ref({"id": "https://x/secrets/a/1", "tags": {"factorywager-service": "s", "factorywager-name": "n"}})
+        is None
     )
 
 
@@ -54,7 +55,7 @@ def test_a_purged_secret_cannot_be_recovered(secrets: Secrets, server: KeyVault)
     secrets.set("gone", "made-up value")
     run(purge(secrets.operations, Ref(SERVICE, "gone")))
     assert not server.deleted
-    assert secret_of(Ref(SERVICE, "gone")) not in server.versions
+    assert encode_secret_name(Ref(SERVICE, "gone")) not in server.versions
 
 
 def test_lists_come_in_pages(secrets: Secrets) -> None:
@@ -160,4 +161,4 @@ def test_vaults_of_other_clouds_name_what_the_token_is_for(
 )
 def test_no_vault_gets_a_token_for_anything_else(vault: str, resource: str, wanted: str | None) -> None:
     challenge = f'Bearer authorization="https://login.example/t", resource="{resource}"'
-    assert resource_of(challenge, vault) == (wanted or resource)
+    assert parse_resource(challenge, vault) == (wanted or resource)

@@ -22,7 +22,7 @@ SIZES = [0, 1, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, 200_000]  # a chunk has 64
 
 
 def sealed(text: bytes, recipient: keys.Recipient) -> bytes:
-    sealing = file.Sealing([recipient])
+    sealing = file.AgeEncryptor([recipient])
     pieces = [piece for at in range(0, len(text), 7777) for piece in sealing.add(text[at : at + 7777])]
     return b"".join([sealing.header, *pieces, sealing.end()])
 
@@ -109,7 +109,7 @@ def test_a_header_is_accepted_if_rage_accepts_it(case: str) -> None:
         "a tab": [Edited(Unknown(), "a\tb"), key.public],
         "an extra argument": [Edited(key.public, "more"), key.public],
     }[case]
-    sealing = file.Sealing(recipients)
+    sealing = file.AgeEncryptor(recipients)
     data = b"".join([sealing.header, *sealing.add(b"text"), sealing.end()])
     theirs = [pyrage.x25519.Identity.from_str(str(key))]
     if case == "unknown type":
@@ -122,7 +122,7 @@ def test_a_header_is_accepted_if_rage_accepts_it(case: str) -> None:
 
 
 def test_a_header_that_would_take_all_memory_is_refused() -> None:
-    stanza = keys.Stanza(("scrypt", keys.encoded(bytes(16)), "30"), bytes(32))
+    stanza = keys.Stanza(("scrypt", keys.encode_base64(bytes(16)), "30"), bytes(32))
     with pytest.raises(CorruptError):
         keys.Passphrase(b"made up").unwrap(stanza)
 
@@ -149,22 +149,22 @@ _TWO_OF_THREE = [
 
 def test_sheets_of_another_program_are_read() -> None:
     secret = bytes(range(16))
-    assert sheets.joined([read_sheet(_ONE)]) == secret
+    assert sheets.combine_sheets([read_sheet(_ONE)]) == secret
     assert read_sheet(_ONE).words == _ONE.split()
     for left_out in _TWO_OF_THREE:
-        assert sheets.joined([read_sheet(text) for text in _TWO_OF_THREE if text is not left_out]) == secret
+        assert sheets.combine_sheets([read_sheet(text) for text in _TWO_OF_THREE if text is not left_out]) == secret
 
 
 @pytest.mark.parametrize(("needed", "count"), [(1, 1), (2, 2), (2, 3), (3, 5), (16, 16)])
 def test_as_many_sheets_as_are_needed_are_enough(needed: int, count: int) -> None:
     secret = os.urandom(16)
-    made = [" ".join(sheet.words) for sheet in sheets.split(secret, needed, count)]
+    made = [" ".join(sheet.words) for sheet in sheets.split_secret(secret, needed, count)]
     assert len(made) == count
     typed = [" ".join(word[:4].upper() for word in text.split()) + "\n" for text in random.sample(made, needed)]
-    assert sheets.joined(map(read_sheet, typed)) == secret
+    assert sheets.combine_sheets(map(read_sheet, typed)) == secret
 
 
 def test_sheets_that_do_not_belong_together_are_refused() -> None:
-    one, other = sheets.split(bytes(16), 2, 2), sheets.split(bytes(16), 2, 2)
+    one, other = sheets.split_secret(bytes(16), 2, 2), sheets.split_secret(bytes(16), 2, 2)
     with pytest.raises(AuthenticationError, match="not from the same set"):
-        sheets.joined([one[0], other[1]])
+        sheets.combine_sheets([one[0], other[1]])

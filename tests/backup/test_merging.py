@@ -11,11 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from backup.workshop import SERVICE, Computer
-from factorywager.backup.merging import Fate, merged
+from factorywager.backup.merging import RestoreOutcome, merge_entry
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.stores.abilities import Former
-from factorywager.stores.whole import WholeEntry
+from factorywager.stores.whole import FullEntry
 from harness.repeats import often
 
 _FIRST = datetime(2026, 1, 1, 0, 0, 0, 1, UTC)
@@ -36,25 +36,29 @@ _HISTORIES = st.dictionaries(st.integers(0, 15), st.sampled_from(_TEXTS), min_si
 )
 
 
-def _whole(history: list[Value]) -> WholeEntry:
+def _whole(history: list[Value]) -> FullEntry:
     values = [Former(Secret(text), _FIRST + timedelta(minutes=minute)) for minute, text in history]
-    return WholeEntry(_REF, values[-1], values[:-1], values[0].written)
+    return FullEntry(_REF, values[-1], values[:-1], values[0].written)
 
 
-def _texts(whole: WholeEntry) -> list[str]:
+def _texts(whole: FullEntry) -> list[str]:
     assert whole.present is not None
     return [each.value.reveal() for each in (*whole.former, whole.present)]
 
 
-def _model(here: list[Value], there: list[Value]) -> tuple[Fate, list[str]]:
+def _model(here: list[Value], there: list[Value]) -> tuple[RestoreOutcome, list[str]]:
     """The same in plain words: who has the later value keeps it, and nothing that only one of them has is lost."""
     mine, theirs = here[-1], there[-1]
     if mine.text == theirs.text:
-        return Fate.SAME, [each.text for each in here]
+        return RestoreOutcome.SAME, [each.text for each in here]
     fate = (
-        Fate.CONFLICT if mine.minute == theirs.minute else Fate.NEWER if mine.minute > theirs.minute else Fate.REPLACED
+        RestoreOutcome.CONFLICT
+        if mine.minute == theirs.minute
+        else RestoreOutcome.NEWER
+        if mine.minute > theirs.minute
+        else RestoreOutcome.REPLACED
     )
-    own, other, last = (here, there[:-1], theirs) if fate is Fate.REPLACED else (here[:-1], there, mine)
+    own, other, last = (here, there[:-1], theirs) if fate is RestoreOutcome.REPLACED else (here[:-1], there, mine)
     # a value counts once, with its last date, and not if the entry has had it here since
     more = [each for at, each in enumerate(other) if each.text not in [later.text for later in other[at + 1 :]]]
     more = [each for each in more if not any(one.text == each.text and one.minute >= each.minute for one in here)]
@@ -64,11 +68,11 @@ def _model(here: list[Value], there: list[Value]) -> tuple[Fate, list[str]]:
 
 @given(_HISTORIES, _HISTORIES)
 def test_the_later_value_stays_and_the_other_is_in_the_history(here: list[Value], there: list[Value]) -> None:
-    fate, made = merged(_whole(here), _whole(there))
+    fate, made = merge_entry(_whole(here), _whole(there))
     expected, texts = _model(here, there)
     assert (fate, _texts(_whole(here) if made is None else made)) == (expected, texts)
     if made is not None:  # a second time changes nothing
-        assert merged(made, _whole(there)).whole is None
+        assert merge_entry(made, _whole(there)).whole is None
 
 
 def _history() -> list[Value]:
@@ -82,14 +86,14 @@ def test_a_vault_has_then_what_the_rule_says(tmp_path: Path) -> None:
         computer.enter()
         store, terms = run(computer.operations.serving(computer.operations.terms())), computer.operations.terms()
         wholes = [_whole(pair[at])._replace(ref=Ref(SERVICE, str(number))) for number, pair in enumerate(histories)]
-        run(store.combine(wholes, lambda _, there: there, terms))
+        run(store.merge_entries(wholes, lambda _, there: there, terms))
     one.back_up(tmp_path / "file")
     before = other.histories()
     rehearsed = other.restore(tmp_path / "file", rehearses=True)
     assert other.histories() == before
     restored = other.restore(tmp_path / "file")
     expected = {Ref(SERVICE, str(at)): _model(there, here) for at, (here, there) in enumerate(histories)}
-    assert restored.fates == rehearsed.fates == {ref: fate for ref, (fate, _) in expected.items()}
+    assert restored.outcomes == rehearsed.outcomes == {ref: fate for ref, (fate, _) in expected.items()}
     assert other.histories() == {ref: texts for ref, (_, texts) in expected.items()}
 
 
@@ -98,16 +102,18 @@ def test_a_store_that_keeps_whole_seconds_is_not_newer_within_one() -> None:
     assert there.present is not None
     date = there.present.written
     assert date is not None
-    here = WholeEntry(_REF, Former(Secret("b"), date.replace(microsecond=0)))
-    assert merged(here, there).fate is Fate.CONFLICT
+    here = FullEntry(_REF, Former(Secret("b"), date.replace(microsecond=0)))
+    assert merge_entry(here, there).fate is RestoreOutcome.CONFLICT
 
 
 def test_a_value_without_a_date_stays() -> None:
-    assert merged(WholeEntry(_REF, Former(Secret("b"), None)), _whole([Value(1, "a")])).fate is Fate.CONFLICT
+    assert (
+        merge_entry(FullEntry(_REF, Former(Secret("b"), None)), _whole([Value(1, "a")])).fate is RestoreOutcome.CONFLICT
+    )
 
 
 def test_a_value_that_cannot_be_read_any_more_is_brought_back() -> None:
-    made = merged(WholeEntry(_REF, None, [Former(Secret("a"), _FIRST)], _FIRST, lost=1), _whole([Value(1, "b")]))
-    assert made.fate is Fate.RESTORED
+    made = merge_entry(FullEntry(_REF, None, [Former(Secret("a"), _FIRST)], _FIRST, lost=1), _whole([Value(1, "b")]))
+    assert made.fate is RestoreOutcome.RESTORED
     assert made.whole is not None
     assert _texts(made.whole) == ["a", "b"]

@@ -93,6 +93,6 @@ def test_other_mistakes_are_described() -> None:
 
 
 def test_numbered_sheets_side_by_side_are_found() -> None:
-    made = sheets.split(os.urandom(16), 2, 2)
+    made = sheets.split_secret(os.urandom(16), 2, 2)
     text = "\n".join(map("\t".join, zip(*(number(sheet.words) for sheet in made), strict=True)))
     assert find_sheets(text) == (made, None)

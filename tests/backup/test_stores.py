@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from backup.workshop import SERVICE, Computer
-from factorywager.backup.file import save
-from factorywager.backup.gathering import Gathering
-from factorywager.backup.lines import Head, encoded
-from factorywager.backup.merging import Fate
+from factorywager.backup.file import write_backup
+from factorywager.backup.gathering import BackupCollector
+from factorywager.backup.lines import BackupHeader, encode_backup
+from factorywager.backup.merging import RestoreOutcome
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
@@ -73,7 +73,7 @@ def test_a_clock_that_was_ahead_makes_no_old_value_the_newest(tmp_path: Path, mo
         old.put("other", "three")
     new.put("token", "four")
     old.back_up(tmp_path / "file")
-    assert new.restore(tmp_path / "file").fates[Ref(SERVICE, "token")] is Fate.CONFLICT
+    assert new.restore(tmp_path / "file").outcomes[Ref(SERVICE, "token")] is RestoreOutcome.CONFLICT
     assert run(new.operations.get(Ref(SERVICE, "token"))).reveal() == "four"
     assert {"one", "two"} < {*new.histories()[Ref(SERVICE, "token")]}
     info = next(info for info in run(new.operations.list()) if info.name == "other")
@@ -83,7 +83,7 @@ def test_a_clock_that_was_ahead_makes_no_old_value_the_newest(tmp_path: Path, mo
     with monkeypatch.context() as patched:
         patched.setattr(time, "time_ns", lambda: ahead)
         old.put("mine", "six")
-    assert old.restore(tmp_path / "file").fates[Ref(SERVICE, "mine")] is Fate.CONFLICT
+    assert old.restore(tmp_path / "file").outcomes[Ref(SERVICE, "mine")] is RestoreOutcome.CONFLICT
     assert old.histories()[Ref(SERVICE, "mine")] == ["five", "six"]
 
 
@@ -145,7 +145,7 @@ def test_a_value_that_a_store_cannot_take_costs_only_itself(request: pytest.Fixt
     vault.back_up(tmp_path / "file")
     restored = keyring.restore(tmp_path / "file")
     try:
-        assert len(restored.fates) + len(restored.failed) == 2
+        assert len(restored.outcomes) + len(restored.failed) == 2
         assert run(keyring.operations.get(Ref(service, "token"))).reveal() == "one"
         if not restored.failed:
             with run(keyring.operations.get(Ref(service, "bytes"))).lease() as view:
@@ -166,7 +166,7 @@ def test_a_store_without_a_history_keeps_its_value(tmp_path: Path) -> None:
     old.put("other", "one")
     old.back_up(tmp_path / "file")
     restored = new.restore(tmp_path / "file")
-    assert restored.fates == {Ref(SERVICE, "other"): "restored", Ref(SERVICE, "token"): "conflict"}
+    assert restored.outcomes == {Ref(SERVICE, "other"): "restored", Ref(SERVICE, "token"): "conflict"}
     assert run(new.operations.get(Ref(SERVICE, "token"))).reveal() == "here"
 
 
@@ -181,15 +181,19 @@ def test_a_shared_disk_that_knows_no_owners_and_no_links(tmp_path: Path, monkeyp
 
     computer = Computer(tmp_path / "old")
     computer.put("token", "made-up")
-    lines = [*encoded(Head("vault", datetime.now(UTC), "made up"), Gathering(computer.operations).pieces())]
+    lines = [
+        *encode_backup(
+            BackupHeader("vault", datetime.now(UTC), "made up"), BackupCollector(computer.operations).collect_items()
+        )
+    ]
     with monkeypatch.context() as disk:
         disk.setattr(os, "chmod", lacking(errno.EPERM))
         disk.setattr(os, "link", lacking(errno.ENOTSUP))
         disk.setattr(os, "posix_fadvise", lacking(errno.EINVAL), raising=False)
         disk.setattr(exchange, "_rename", lambda *names: False)
-        save(str(tmp_path / "file"), [KEY.public], lines, over=False)
+        write_backup(str(tmp_path / "file"), [KEY.public], lines, over=False)
         with pytest.raises(ConflictError):
-            save(str(tmp_path / "file"), [KEY.public], lines, over=False)
+            write_backup(str(tmp_path / "file"), [KEY.public], lines, over=False)
     assert sorted(path.name for path in tmp_path.iterdir() if path.is_file()) == ["file"]
     new = Computer(tmp_path / "new")
     new.restore(tmp_path / "file")
@@ -217,26 +221,26 @@ def test_a_keyring_keeps_the_date_of_a_restored_value(
     monday, tuesday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "tuesday", "friday")
     keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
     try:
-        assert keyring.restore(monday).fates == {ref: Fate.RESTORED}
+        assert keyring.restore(monday).outcomes == {ref: RestoreOutcome.RESTORED}
         assert run(keyring.operations.list(SERVICE))[0].modified < datetime.now(UTC) - timedelta(days=29)
         keyring.back_up(tmp_path / "copy")
-        assert keyring.restore(tuesday).fates == {ref: Fate.REPLACED}
-        assert keyring.restore(monday).fates == {ref: Fate.NEWER}
+        assert keyring.restore(tuesday).outcomes == {ref: RestoreOutcome.REPLACED}
+        assert keyring.restore(monday).outcomes == {ref: RestoreOutcome.NEWER}
         assert keyring.histories() == {ref: ["monday", "tuesday"]}
         keyring.put("token", "today")
-        assert keyring.restore(friday).fates == {ref: Fate.NEWER}
+        assert keyring.restore(friday).outcomes == {ref: RestoreOutcome.NEWER}
         assert keyring.histories() == {ref: ["monday", "tuesday", "friday", "today"]}
     finally:
         keyring.operations.close()
     vault.restore(friday)
-    assert vault.restore(tmp_path / "copy").fates == {ref: Fate.NEWER}
+    assert vault.restore(tmp_path / "copy").outcomes == {ref: RestoreOutcome.NEWER}
 
 
 def test_a_superseded_value_with_a_new_date_is_a_conflict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "friday")
     new = Computer(tmp_path / "new", MemoryStore())
     new.restore(monday)
-    assert new.restore(friday).fates == {Ref(SERVICE, "token"): Fate.CONFLICT}
+    assert new.restore(friday).outcomes == {Ref(SERVICE, "token"): RestoreOutcome.CONFLICT}
 
 
 def test_a_value_that_came_back_has_its_later_date(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

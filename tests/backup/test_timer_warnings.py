@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.model.home import config_directory
-from factorywager.transports.timers import Timer
+from factorywager.transports.timers import ScheduledCommand
 from harness.command_line import CommandLine
 
 KEY = "age1cxtmdxzys90qdesdlplz6zc3nyd4ha9wrxf5y5eq4q2gegv6g5aq3vq0qy"
@@ -30,10 +30,10 @@ def _install(command: CommandLine, kind: str) -> Path:
     folder.mkdir()
     assert command("set", "token", stdin=b"example-value").status == 0
     words = ["vault", "backup", str(folder), "--store=vault", f"--to={KEY}", "--keep=5"]
-    timer = Timer("factorywager-backup-0", "", str(folder), words, _select_settings(command), "daily")
+    timer = ScheduledCommand("factorywager-backup-0", "", str(folder), words, _select_settings(command), "daily")
     if kind == "cron":
         crontab = command.directory / "crontab"
-        crontab.write_text(f"#!/bin/sh\ncat <<'END'\nMAILTO=me\n@daily it's other\n{timer.text_for(kind)}\nEND\n")
+        crontab.write_text(f"#!/bin/sh\ncat <<'END'\nMAILTO=me\n@daily it's other\n{timer.render(kind)}\nEND\n")
         crontab.chmod(0o755)
         command.env["PATH"] = f"{command.directory}:{command.env['PATH']}"
     else:
@@ -104,6 +104,6 @@ def test_an_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> 
 
 
 def test_launchd_catches_up_and_logs_errors() -> None:
-    agent = plistlib.loads(Timer("name", "", "/", ["rotate"], {}).text_for("launchd").encode())
+    agent = plistlib.loads(ScheduledCommand("name", "", "/", ["rotate"], {}).render("launchd").encode())
     assert (agent["StartCalendarInterval"], "StartInterval" in agent) == ({"Minute": 17}, False)
     assert agent["StandardErrorPath"] == f"{os.environ['HOME']}/Library/Logs/name.log"

@@ -7,14 +7,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from factorywager.backup.file import opened, save
-from factorywager.backup.gathering import Gathering
-from factorywager.backup.lines import Head, encoded
-from factorywager.backup.restoring import Restoring
+from factorywager.backup.file import open_backup, write_backup
+from factorywager.backup.gathering import BackupCollector
+from factorywager.backup.lines import BackupHeader, encode_backup
+from factorywager.backup.restoring import BackupRestorer
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.operations.rehearsal import Rehearsal
+from factorywager.operations.rehearsal import DryRunOperations
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
 from harness.backups import KEY
@@ -44,19 +44,22 @@ class Computer:
         for value in values:
             run(self.operations.set(Ref(service, name), Secret(value)))
 
-    def back_up(self, path: Path) -> Gathering:
+    def back_up(self, path: Path) -> BackupCollector:
         self.enter()
-        gathering = Gathering(self.operations)
-        save(
-            str(path), [KEY.public], encoded(Head("vault", datetime.now(UTC), "made up"), gathering.pieces()), over=True
+        gathering = BackupCollector(self.operations)
+        write_backup(
+            str(path),
+            [KEY.public],
+            encode_backup(BackupHeader("vault", datetime.now(UTC), "made up"), gathering.collect_items()),
+            over=True,
         )
         return gathering
 
-    def restore(self, path: Path, *, rehearses: bool = False) -> Restoring:
+    def restore(self, path: Path, *, rehearses: bool = False) -> BackupRestorer:
         self.enter()
-        operations = Rehearsal(self.operations.store) if rehearses else self.operations
-        restoring = Restoring(operations)
-        with opened(str(path), lambda stanzas: [KEY]) as backup:
+        operations = DryRunOperations(self.operations.store) if rehearses else self.operations
+        restoring = BackupRestorer(operations)
+        with open_backup(str(path), lambda stanzas: [KEY]) as backup:
             restoring.restore(backup)
         return restoring
 

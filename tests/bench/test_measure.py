@@ -8,7 +8,16 @@ from itertools import pairwise
 import pytest
 
 from factorywager.bench import measure as measuring
-from factorywager.bench.measure import Absent, Case, CaseError, Measurement, Rounds, each_of, measure, timed
+from factorywager.bench.measure import (
+    Case,
+    CaseError,
+    Measurement,
+    Rounds,
+    SkippedCase,
+    measure,
+    time_calls,
+    time_per_read,
+)
 from factorywager.flow import asynchronous, blocking
 from factorywager.flow.progress import Progress
 
@@ -111,8 +120,8 @@ def test_a_case_that_fails_is_left_out_by_name(clock: Clock) -> None:
     assert [result.case.key for result in results] == ["good"]
     assert len(results[0].samples) == 5
     assert sorted(failed) == [
-        Absent("reads: later", "failed: it went away"),
-        Absent("reads: never", "failed: it never was"),
+        SkippedCase("reads: later", "failed: it went away"),
+        SkippedCase("reads: never", "failed: it never was"),
     ]
 
 
@@ -123,5 +132,5 @@ def test_median_and_spread_ignore_one_odd_sample() -> None:
 
 
 def test_times_are_of_each_call(clock: Clock) -> None:
-    assert timed(lambda: clock.pass_by(0.5), 3) == [0.5e9] * 3
-    assert each_of(lambda: clock.pass_by(5), 50) == 0.1e9
+    assert time_calls(lambda: clock.pass_by(0.5), 3) == [0.5e9] * 3
+    assert time_per_read(lambda: clock.pass_by(5), 50) == 0.1e9

@@ -9,7 +9,7 @@ import pytest
 from benchmarks.judge import Goal, described, goal_rows, judge
 
 from factorywager.bench import chart, report
-from factorywager.bench.analysis import analysis
+from factorywager.bench.analysis import analyze_results
 from factorywager.bench.measure import Case, Measurement
 
 _SVG = "{http://www.w3.org/2000/svg}"
@@ -59,7 +59,7 @@ def test_goal(goal: Goal, value: float | None, reached: bool | None) -> None:
 
 def test_the_table_compares_with_the_first_of_ours() -> None:
     results = [_result("library.get", 300.0), _result("library.async_get", 330.0), _result("bun.get", 900.0)]
-    rows = report.rows(results)
+    rows = report.build_rows(results)
     assert [row[1] for row in rows] == ["library.get", "library.async_get", "bun.get"]
     assert [row[4] for row in rows] == ["", "1.10 \N{MULTIPLICATION SIGN}", "3.00 \N{MULTIPLICATION SIGN}"]
     assert [row[0] for row in rows] == ["one secret", "", ""]
@@ -81,11 +81,11 @@ def test_the_table_compares_with_the_first_of_ours() -> None:
     ],
 )
 def test_quantity(nanoseconds: float, text: str) -> None:
-    assert report.quantity(nanoseconds) == text
+    assert report.format_quantity(nanoseconds) == text
 
 
 def test_quantity_of_memory() -> None:
-    assert report.quantity(20 * 1024 * 1024, "bytes") == "20.0 MiB"
+    assert report.format_quantity(20 * 1024 * 1024, "bytes") == "20.0 MiB"
 
 
 def test_a_goal_that_could_not_be_judged_is_left_out() -> None:
@@ -105,7 +105,7 @@ def _bars(root: ET.Element) -> list[ET.Element]:
 def test_svg_is_well_formed_and_draws_every_result() -> None:
     odd = _result("peer.get", 5e6, who='<odd> & "quoted"')
     results = [*_RESULTS.values(), odd]
-    root = ET.fromstring(chart.svg("a <title>", "a & note", results))
+    root = ET.fromstring(chart.render_svg("a <title>", "a & note", results))
     assert root.tag == f"{_SVG}svg"
     bars = _bars(root)
     assert len(bars) == len(results)
@@ -116,7 +116,7 @@ def test_svg_is_well_formed_and_draws_every_result() -> None:
 
 def test_longer_takes_a_longer_bar_on_one_scale() -> None:
     results = [_result(f"library.{median:g}", median) for median in (50.0, 5e3, 5e5, 5e7, 5e9)]
-    root = ET.fromstring(chart.svg("t", "n", results))
+    root = ET.fromstring(chart.render_svg("t", "n", results))
     widths = [float(bar.get("width", "0")) for bar in _bars(root)]
     steps = [later - earlier for earlier, later in pairwise(widths)]
     assert min(widths) > 0
@@ -125,11 +125,11 @@ def test_longer_takes_a_longer_bar_on_one_scale() -> None:
 
 
 def test_svg_has_colours_for_dark_pages() -> None:
-    assert "@media(prefers-color-scheme:dark)" in chart.svg("t", "n", list(_RESULTS.values()))
+    assert "@media(prefers-color-scheme:dark)" in chart.render_svg("t", "n", list(_RESULTS.values()))
 
 
 def test_bars_in_a_terminal() -> None:
-    lines = chart.bars([_result("library.get", 3e5), _result("bun.get", 9e5)])
+    lines = chart.render_text_bars([_result("library.get", 3e5), _result("bun.get", 9e5)])
     assert lines[0] == "one secret"
     ours, bun = (line.count("█") for line in lines[1:3])
     assert 0 < ours < bun <= 40
@@ -138,7 +138,7 @@ def test_bars_in_a_terminal() -> None:
 
 
 def test_the_analysis_says_what_was_measured() -> None:
-    said = " ".join(analysis("secret-service", _RESULTS))
+    said = " ".join(analyze_results("secret-service", _RESULTS))
     for part in (
         "0.4 - 1.2 µs",
         "80 - 180 µs",

@@ -11,14 +11,14 @@ import pytest
 
 from factorywager.bench import peers
 from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Absent, CaseError
-from factorywager.bench.worker import Answering, Worker
+from factorywager.bench.measure import CaseError, SkippedCase
+from factorywager.bench.worker import JsonLineProcess, Worker
 from harness.parts import require
 
 pytestmark = pytest.mark.external
 
 _WORKER = """
-from factorywager.bench.measure import Absent, Case, CaseError
+from factorywager.bench.measure import SkippedCase, Case, CaseError
 from factorywager.bench.worker import serve
 def fail(count):
     raise CaseError("it said why")
@@ -28,15 +28,15 @@ def die(count):
     raise SystemExit(3)
 def three(count):
     return [3.0] * count
-serve([Case(take.__name__, "g", "w", take, secrets=2) for take in (three, fail, leak, die)], [Absent("x", "why")])
+serve([Case(take.__name__, "g", "w", take, secrets=2) for take in (three, fail, leak, die)], [SkippedCase("x", "why")])
 """
 
 
 @pytest.fixture
-def started() -> Iterator[Callable[..., Answering]]:
-    children: list[Answering] = []
+def started() -> Iterator[Callable[..., JsonLineProcess]]:
+    children: list[JsonLineProcess] = []
 
-    def start(kind: Callable[..., Answering], *arguments: object) -> Answering:
+    def start(kind: Callable[..., JsonLineProcess], *arguments: object) -> JsonLineProcess:
         children.append(kind(*arguments))
         return children[-1]
 
@@ -50,7 +50,7 @@ def test_a_worker_tells_what_it_has_and_measures_it(started: Callable[..., Worke
     cases = {case.key: case for case in worker.cases}
     assert list(cases) == ["three", "fail", "leak", "die"]
     assert (cases["three"].group, cases["three"].who, cases["three"].secrets) == ("g", "w", 2)
-    assert worker.absent == [Absent("x", "why")]
+    assert worker.absent == [SkippedCase("x", "why")]
     assert cases["three"].measure(4) == [3.0] * 4
     with pytest.raises(CaseError, match="it said why"):
         cases["fail"].measure(1)
@@ -91,16 +91,18 @@ def test_peers_that_are_not_installed_are_left_out_by_name(
     launcher = started(Launcher, os.environ)
     monkeypatch.setenv("PATH", "")
     monkeypatch.setattr(peers.importlib.util, "find_spec", lambda name: None)
-    assert peers.bun("s", 1, ("get",), os.environ) == peers.BUN
-    assert peers.python_keyring("s", 1, os.environ) == peers.PYTHON_KEYRING
-    assert peers.secret_tool(launcher, "s", "n") == peers.SECRET_TOOL
+    assert peers.start_bun_worker("s", 1, ("get",), os.environ) == peers.BUN
+    assert peers.start_keyring_worker("s", 1, os.environ) == peers.PYTHON_KEYRING
+    assert peers.make_secret_tool_case(launcher, "s", "n") == peers.SECRET_TOOL
     for absent in (peers.BUN, peers.PYTHON_KEYRING, peers.SECRET_TOOL):
         assert "package" in absent.reason
 
 
 def test_a_peer_that_does_not_start_is_left_out_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers, "find_bun", lambda: "/bin/false")
-    assert peers.bun("s", 1, ("get",), os.environ) == Absent("Bun.secrets", "failed: exited with status 1")
+    assert peers.start_bun_worker("s", 1, ("get",), os.environ) == SkippedCase(
+        "Bun.secrets", "failed: exited with status 1"
+    )
 
 
 def test_no_peer_runs_what_lies_in_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -111,7 +113,7 @@ def test_no_peer_runs_what_lies_in_the_current_directory(tmp_path: Path, monkeyp
     (tmp_path / "other.js").write_text(f"require('fs').writeFileSync({str(ran)!r}, '')\n")
     monkeypatch.chdir(tmp_path)
     env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path / "home")}
-    worker = peers.bun("com.example.bench", 1, ["get"], env)
+    worker = peers.start_bun_worker("com.example.bench", 1, ["get"], env)
     if isinstance(worker, Worker):
         worker.stop()
     assert not ran.exists()

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from factorywager.broker.certificates import Authority
-from factorywager.broker.credential import Credential
+from factorywager.broker.certificates import CertificateAuthority
+from factorywager.broker.credential import BrokerCredential
 
 from .running import API, Known, Running, credential
 from .upstream import Upstream
@@ -17,13 +17,13 @@ OTHER = "other.example.test"
 
 
 @pytest.fixture(scope="package")
-def authority() -> Authority:
+def authority() -> CertificateAuthority:
     """Another one than the broker's, which has signed for the servers."""
-    return Authority()
+    return CertificateAuthority()
 
 
 @pytest.fixture(scope="package")
-def contexts(authority: Authority) -> dict[str, ssl.SSLContext]:
+def contexts(authority: CertificateAuthority) -> dict[str, ssl.SSLContext]:
     made = {name: authority.context(name) for name in (API, OTHER)}
     for each in made.values():
         each.set_alpn_protocols(["http/1.1"])
@@ -38,11 +38,11 @@ def upstream(contexts: dict[str, ssl.SSLContext]) -> Iterator[Upstream]:
 
 
 @pytest.fixture
-def started(upstream: Upstream, authority: Authority) -> Iterator[Callable[..., Running]]:
+def started(upstream: Upstream, authority: CertificateAuthority) -> Iterator[Callable[..., Running]]:
     """Start a broker for credentials; `API` and `OTHER` lead to the upstream, and no other host can be reached."""
     with contextlib.ExitStack() as stack:
 
-        def start(*credentials: Credential, **options: Any) -> Running:
+        def start(*credentials: BrokerCredential, **options: Any) -> Running:
             places = {(name, 443): upstream.port for name in (API, OTHER)}
             usual = {"places": places, "trusted": authority.pem}
             made = Running(Known(credentials), **{**usual, **options})

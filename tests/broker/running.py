@@ -14,9 +14,9 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from factorywager.broker.credential import Credential
+from factorywager.broker.credential import BrokerCredential
 from factorywager.broker.proxy import Broker
-from factorywager.project.manifest.requests import parse
+from factorywager.project.manifest.requests import parse_request_rule
 
 VALUE = "made-up-value-0123456789abcdef"
 MARK = "made-up-mark-00fedcba987654321"  # the placeholder, which has the same length
@@ -44,21 +44,21 @@ class Known:
         readings: how often they were read again.
     """
 
-    def __init__(self, credentials: Sequence[Credential]) -> None:
+    def __init__(self, credentials: Sequence[BrokerCredential]) -> None:
         self.credentials = credentials
-        self.after: Sequence[Credential] | None = None
+        self.after: Sequence[BrokerCredential] | None = None
         self.notes: list[tuple[str, str, str]] = []
         self.readings = 0
 
-    def now(self) -> Sequence[Credential]:
+    def get_cached(self) -> Sequence[BrokerCredential]:
         return self.credentials
 
-    def renewed(self) -> Sequence[Credential]:
+    def reload(self) -> Sequence[BrokerCredential]:
         self.readings += 1
         self.credentials = self.after or self.credentials
         return self.credentials
 
-    def note(self, outcome: str, name: str, request: str) -> None:
+    def record_use(self, outcome: str, name: str, request: str) -> None:
         self.notes.append((outcome, name, request))
 
 
@@ -66,8 +66,10 @@ def basic(user: str, password: str) -> str:
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
-def credential(*rules: str, name: str = "API_TOKEN", mark: str = MARK, value: str | None = VALUE) -> Credential:
-    return Credential(name, mark, None if value is None else value.encode(), [parse(each) for each in rules])
+def credential(*rules: str, name: str = "API_TOKEN", mark: str = MARK, value: str | None = VALUE) -> BrokerCredential:
+    return BrokerCredential(
+        name, mark, None if value is None else value.encode(), [parse_request_rule(each) for each in rules]
+    )
 
 
 class Running:

@@ -21,8 +21,8 @@ from botocore.exceptions import ClientError
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.broker.exchange import Request, admitted
-from factorywager.broker.refusal import Refusal
+from factorywager.broker.exchange import ClientRequest, admit_request
+from factorywager.broker.refusal import Rejection
 from harness.aws import REGION, Moto
 from harness.web_server import Authority
 
@@ -53,9 +53,9 @@ def by_botocore(
     return {"Host": API, **dict(request.headers.items())}
 
 
-def sent(headers: dict[str, str], method: str, target: str, body: bytes) -> Request:
+def sent(headers: dict[str, str], method: str, target: str, body: bytes) -> ClientRequest:
     lines = [(name.encode(), value.encode()) for name, value in headers.items()]
-    return Request(method, target, lines, API, 443, hashlib.sha256(body).hexdigest())
+    return ClientRequest(method, target, lines, API, 443, hashlib.sha256(body).hexdigest())
 
 
 @given(
@@ -81,7 +81,7 @@ def test_a_new_signature_is_that_of_botocore(
     number = 3 if has_session else 2
     given = by_botocore(MARKS[:number], service, method, target, headers, body)
     wanted = by_botocore((KEY, SECRET, SESSION)[:number], service, method, target, headers, body)
-    found = admitted(sent(given, method, target, body), CREDENTIALS)
+    found = admit_request(sent(given, method, target, body), CREDENTIALS)
     assert {name.decode(): value.decode() for name, value in found.headers} == wanted
     assert {each.name for each in found.used} == {*NAMES[:number]}
 
@@ -89,14 +89,14 @@ def test_a_new_signature_is_that_of_botocore(
 def test_a_key_s_name_need_not_be_secret() -> None:
     headers = by_botocore((KEY, MARKS[1]), "sts", "POST", "/", {}, b"a=b")
     wanted = by_botocore((KEY, SECRET), "sts", "POST", "/", {}, b"a=b")
-    found = admitted(sent(headers, "POST", "/", b"a=b"), CREDENTIALS[1:])
+    found = admit_request(sent(headers, "POST", "/", b"a=b"), CREDENTIALS[1:])
     assert dict(found.headers)[b"Authorization"].decode() == wanted["Authorization"]
 
 
 def test_a_request_with_a_real_key_passes_unchanged() -> None:
     headers = by_botocore(("AKIAOTHER", "made-up-other"), "sts", "POST", "/", {}, b"a=b")
     request = sent(headers, "POST", "/", b"a=b")
-    assert admitted(request, CREDENTIALS).headers == request.headers
+    assert admit_request(request, CREDENTIALS).headers == request.headers
 
 
 @pytest.mark.parametrize(
@@ -117,8 +117,8 @@ def test_a_request_with_a_real_key_passes_unchanged() -> None:
 def test_what_cannot_be_signed_again_is_refused(rules: list[str], headers: dict[str, str], said: str) -> None:
     given = by_botocore(MARKS[:2], "s3express", "PUT", "/b/k", headers, b"")
     known = [CREDENTIALS[0], credential(*rules, name=NAMES[1], mark=MARKS[1], value=SECRET)]
-    with pytest.raises(Refusal, match=said):
-        admitted(sent(given, "PUT", "/b/k", b""), known)
+    with pytest.raises(Rejection, match=said):
+        admit_request(sent(given, "PUT", "/b/k", b""), known)
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"a" * 300_000])

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.broker.blocked_hosts import BlockedHosts, redact_host
-from factorywager.broker.hosts import HostPolicy, list_loopback_ports, spell_host_command
+from factorywager.broker.hosts import HostPolicy, format_host_command, list_loopback_ports
 from factorywager.broker.name_server import NameServer
-from factorywager.broker.refusal import spell_rule_command
-from factorywager.broker.uses import Uses
+from factorywager.broker.refusal import format_rule_command
+from factorywager.broker.uses import RuleUsageLog
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 
@@ -25,7 +25,7 @@ _PROJECT = '[project]\nname = "p"\n'
 
 
 class Closed(HostPolicy):
-    def passes(self, host: str, port: int) -> bool:
+    def allows(self, host: str, port: int) -> bool:
         return False
 
 
@@ -37,12 +37,12 @@ def pack_query(name: str, kind: int = 1) -> bytes:
 def test_a_blocked_client_gets_the_remedy_inside_tls(started: Callable[..., Running], upstream: Upstream) -> None:
     answer = started(policy=Closed()).ask("POST", "/", body=b"made-up", host=OTHER)
     assert (answer.status, answer.headers["Connection"], upstream.connections) == (403, "close", 0)
-    assert answer.reason.endswith(f"is not an allowed host; to allow it, run: {spell_host_command(OTHER)}")
+    assert answer.reason.endswith(f"is not an allowed host; to allow it, run: {format_host_command(OTHER)}")
 
 
 def test_a_placeholder_for_a_blocked_host_is_told_the_rule(started: Callable[..., Running]) -> None:
     answer = started(credential(API), policy=Closed()).ask("GET", "/user", {"Authorization": MARK}, host=OTHER)
-    assert answer.reason.endswith(spell_rule_command("API_TOKEN", f"GET {OTHER}/user"))
+    assert answer.reason.endswith(format_rule_command("API_TOKEN", f"GET {OTHER}/user"))
 
 
 def test_a_host_with_a_rule_is_listed_only_for_plain_http(command: CommandLine) -> None:
@@ -63,15 +63,18 @@ def test_secrets_are_removed_from_a_blocked_name() -> None:
         "ab." * 60 + "test": "*." + "ab." * 38 + "test",
     }
     assert {name: redact_host(name, secrets) for name in names} == names
-    assert [spell_host_command(each) for each in ("b.*.a.test", "*.test", "[2001:db8::1]")] == ["", "", ""]
+    assert [format_host_command(each) for each in ("b.*.a.test", "*.test", "[2001:db8::1]")] == ["", "", ""]
 
 
 def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.broker.blocked_hosts._MOST", 2)
+    monkeypatch.setattr("factorywager.broker.blocked_hosts._MAX_SERVERS", 2)
     blocked = BlockedHosts(str(tmp_path), None, lambda host, port: False)
     for name in "abca":
         blocked.record(f"{name}.test", 443, ())
-    assert [(use.request, use.times) for use in Uses(str(tmp_path)).all()] == [("a.test", 2), ("b.test", 1)]
+    assert [(use.request, use.times) for use in RuleUsageLog(str(tmp_path)).read_all()] == [
+        ("a.test", 2),
+        ("b.test", 1),
+    ]
 
 
 def test_names_get_stand_in_addresses_and_no_other_records() -> None:

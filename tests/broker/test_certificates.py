@@ -14,14 +14,14 @@ def test_a_servers_key_is_in_a_file_only_encrypted(memory: bool, monkeypatch: py
     if not memory:
         monkeypatch.delattr(os, "memfd_create")
     written = []
-    path_of = certificates._path_of
+    path_of = certificates._temporary_file
 
     def spied(data: bytes):
         written.append(data)
         return path_of(data)
 
-    monkeypatch.setattr(certificates, "_path_of", spied)
-    assert certificates.Authority().context("api.example.test") is not None
+    monkeypatch.setattr(certificates, "_temporary_file", spied)
+    assert certificates.CertificateAuthority().context("api.example.test") is not None
     [data] = written
     assert data.count(b"PRIVATE KEY") == 2  # its first and its last line
     assert b"Proc-Type: 4,ENCRYPTED" in data
@@ -29,7 +29,7 @@ def test_a_servers_key_is_in_a_file_only_encrypted(memory: bool, monkeypatch: py
 
 @pytest.mark.parametrize("host", ["api.example.test", "127.0.0.1"])
 def test_a_client_that_verifies_strictly_accepts_the_certificate(host: str) -> None:
-    authority = certificates.Authority()
+    authority = certificates.CertificateAuthority()
     client = ssl.create_default_context(cadata=authority.pem)
     client.verify_flags |= ssl.VERIFY_X509_STRICT
     ends = [ssl.MemoryBIO(), ssl.MemoryBIO()]

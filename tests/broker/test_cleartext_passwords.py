@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.database_url import at_broker
+from factorywager.broker.database_url import rewrite_database_url
 from harness.client_table import SDKS
 from harness.parts import require
 from harness.web_server import Authority
@@ -71,7 +71,7 @@ def connect_with_node(url: str, system_ca: Path) -> str:
 
 def route_through_broker(started: Callable[..., Running], url: str, port: int) -> tuple[Running, str]:
     running = started(credential(f"localhost:{port}", value=url), places={("localhost", port): port})
-    return running, str(at_broker(url.encode(), MARK, f"http://127.0.0.1:{running.port}", {}))
+    return running, str(rewrite_database_url(url.encode(), MARK, f"http://127.0.0.1:{running.port}", {}))
 
 
 @pytest.mark.long

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from factorywager.broker.database import database_of
-from factorywager.broker.database_url import at_broker
-from factorywager.broker.redis_sessions import _password
+from factorywager.broker.database import parse_database_url
+from factorywager.broker.database_url import rewrite_database_url
+from factorywager.broker.redis_sessions import _find_password
 from factorywager.detection.login import Login
 from factorywager.transports.postgresql import messages
 from harness.parts import require
@@ -50,7 +50,7 @@ def begun(started: Callable[..., Running], postgres: Postgres) -> Callable[..., 
 
 
 def url(running: Running, value: str) -> str:
-    found = at_broker(value.encode(), MARK, f"http://127.0.0.1:{running.port}", running.broker.environment)
+    found = rewrite_database_url(value.encode(), MARK, f"http://127.0.0.1:{running.port}", running.broker.environment)
     assert found is not None
     return found
 
@@ -124,15 +124,15 @@ def test_a_pooler_may_be_in_between(begun: Callable[..., Running], postgres: Pos
 
 def test_a_pooler_may_give_its_sessions_no_key(begun: Callable[..., Running]) -> None:
     """A double, as PgBouncer gives one."""
-    ready = messages.demand(messages.DONE) + messages.message(messages.READY, b"I")
-    start = messages.started(b"\0\3\0\0user\0app\0\0")
+    ready = messages.auth_request(messages.AUTH_OK) + messages.message(messages.READY, b"I")
+    start = messages.add_length(b"\0\3\0\0user\0app\0\0")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         running = begun(f"postgresql://app:made-up@127.0.0.1:{port}/x?sslmode=disable", port=port)
         for _ in range(2):
             with socket.create_connection(("127.0.0.1", running.port), WITHIN) as client:
                 client.sendall(start)
-                assert client.recv(100) == messages.demand(messages.WANTS_PASSWORD)
+                assert client.recv(100) == messages.auth_request(messages.AUTH_PASSWORD)
                 client.sendall(messages.password(MARK.encode() + b"\0"))
                 server, _ = listener.accept()
                 with server:
@@ -174,7 +174,7 @@ def test_a_client_of_redis_logs_in_with_a_placeholder(
     secure: bool, redis: tuple[str, str], begun: Callable[..., Running]
 ) -> None:
     value = redis[secure]
-    found = database_of(value.encode())
+    found = parse_database_url(value.encode())
     running = begun(value, port=found.port)
     assert redis_cli(url(running, value), "SET", "name", "x" * 100_000) == "OK\n"
     for resp in ("-2", "-3"):  # AUTH, HELLO
@@ -188,7 +188,7 @@ def test_a_client_of_redis_logs_in_with_a_placeholder(
     [("AUTH pw", 1), ("auth me pw", 2), ("HELLO 3 AUTH me pw SETNAME x", 4), ("HELLO 3", None), ("GET auth", None)],
 )
 def test_the_password_in_a_command_of_redis(command: str, password: int | None) -> None:
-    assert _password(command.encode().split()) == password
+    assert _find_password(command.encode().split()) == password
 
 
 def test_a_client_of_redis_is_told_why_it_is_refused(
@@ -196,10 +196,10 @@ def test_a_client_of_redis_is_told_why_it_is_refused(
 ) -> None:
     running = begun(redis[0], "127.0.0.1:1")
     said = redis_cli(url(running, redis[0]), "PING")
-    assert f"no rule allows DATABASE_URL in this request: {database_of(redis[0].encode()).request}" in said
+    assert f"no rule allows DATABASE_URL in this request: {parse_database_url(redis[0].encode()).request}" in said
     assert "NOAUTH" in redis_cli(f"redis://127.0.0.1:{running.port}", "PING")
     wrong = redis[0].replace("made-up-redis", "of-yesterday")
-    running = begun(wrong, port=database_of(wrong.encode()).port)
+    running = begun(wrong, port=parse_database_url(wrong.encode()).port)
     assert "WRONGPASS" in redis_cli(url(running, wrong), "PING")
     assert running.known.readings == 1
     assert "not a Redis URL with a single server" in redis_cli(url(begun(postgres.url(ADMIN)), redis[0]), "PING")
@@ -210,7 +210,7 @@ def test_a_program_gets_no_option_for_tls(running: Running) -> None:
     assert url(running, value) == (
         f"postgresql+asyncpg://a%40b:{MARK}@127.0.0.1:{running.port}/shop?application_name=a+b"
     )
-    found = database_of(value.encode())
+    found = parse_database_url(value.encode())
     assert (found.host, found.port, found.login) == ("db.example.com", 5432, Login("a@b", "p/w"))
 
 
@@ -218,4 +218,4 @@ def test_a_program_gets_no_option_for_tls(running: Running) -> None:
     "value", ["mysql://a:b@db/x", "postgres://db/x", "postgres://a:b@one,two/x", "text", "postgres://a:b@db:port/x"]
 )
 def test_other_values_are_no_database(value: str) -> None:
-    assert database_of(value.encode()) is None
+    assert parse_database_url(value.encode()) is None

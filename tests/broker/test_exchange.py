@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.broker.exchange import Request, admitted
-from factorywager.broker.restorer import MessageRestorer, Restorer, repeated
+from factorywager.broker.exchange import ClientRequest, admit_request
+from factorywager.broker.restorer import GrpcResponseMasker, ResponseMasker, build_replacements
 
 from .running import API, MARK, VALUE, credential
 
@@ -21,27 +21,27 @@ TEXTS = st.dictionaries(st.text("ab", min_size=1, max_size=5), st.text("abc", ma
 @given(TEXTS, st.text("abc", max_size=40), st.data())
 def test_an_answer_is_the_same_however_it_is_cut(texts: dict[str, str], body: str, data: st.DataObject) -> None:
     sent = {text.encode(): other.encode() for text, other in texts.items()}
-    restorer = Restorer(sent)
+    restorer = ResponseMasker(sent)
     cuts = sorted({0, len(body), *data.draw(st.lists(st.integers(0, len(body))))})
     pieces = [body[begin:end].encode() for begin, end in pairwise(cuts)]
-    assert b"".join([*map(restorer.feed, pieces), restorer.end()]) == Restorer(sent).whole(body.encode())
+    assert b"".join([*map(restorer.feed, pieces), restorer.end()]) == ResponseMasker(sent).mask(body.encode())
 
 
 @given(TEXTS, st.lists(st.text("abc", max_size=20), max_size=5), st.data())
 def test_a_message_does_not_wait_for_the_next(texts: dict[str, str], messages: list[str], data: st.DataObject) -> None:
     sent = {text.encode(): other.encode().ljust(len(text), b"x")[: len(text)] for text, other in texts.items()}
-    restorer = MessageRestorer(sent)
+    restorer = GrpcResponseMasker(sent)
     for message in messages:
         before = b"\0" + len(message).to_bytes(4)
         body = before + message.encode()
         cuts = sorted({0, len(body), *data.draw(st.lists(st.integers(0, len(body))))})
         passed = b"".join(restorer.feed(body[begin:end]) for begin, end in pairwise(cuts))
-        assert passed == before + Restorer(sent).whole(message.encode())
+        assert passed == before + ResponseMasker(sent).mask(message.encode())
 
 
 @pytest.mark.parametrize("cut", range(len(VALUE) + 20))
 def test_a_value_that_arrives_in_two_parts_is_replaced(cut: int) -> None:
-    restorer = Restorer(repeated(credential()))
+    restorer = ResponseMasker(build_replacements(credential()))
     body = b"data: 123\n" + VALUE.encode() + b"\ndata: 456"
     first = restorer.feed(body[:cut])
     assert first + restorer.feed(body[cut:]) + restorer.end() == b"data: 123\n" + MARK.encode() + b"\ndata: 456"
@@ -49,7 +49,7 @@ def test_a_value_that_arrives_in_two_parts_is_replaced(cut: int) -> None:
 
 
 def test_only_what_may_become_a_value_waits() -> None:
-    restorer = Restorer({b"token-1234567": b"token-abcdefg"})
+    restorer = ResponseMasker({b"token-1234567": b"token-abcdefg"})
     assert restorer.feed(b"data: a\n\n") == b"data: a\n\n"
     assert restorer.feed(b"this is a t") == b"this is a t"  # which the placeholder has as well
     assert restorer.feed(b"oken-12") == b"oken-"
@@ -57,13 +57,13 @@ def test_only_what_may_become_a_value_waits() -> None:
 
 
 def test_a_value_is_found_as_a_url_and_a_json_text_have_it() -> None:
-    restorer = Restorer(repeated(credential(value='a"b/c d\\efgh', mark="made-up-mark")))
-    text = restorer.whole(b'a"b/c d\\efgh a%22b%2Fc%20d%5Cefgh a\\"b/c d\\\\efgh')
+    restorer = ResponseMasker(build_replacements(credential(value='a"b/c d\\efgh', mark="made-up-mark")))
+    text = restorer.mask(b'a"b/c d\\efgh a%22b%2Fc%20d%5Cefgh a\\"b/c d\\\\efgh')
     assert unquote_to_bytes(text) == b"made-up-mark made-up-mark made-up-mark"
 
 
 def test_a_short_value_is_left_alone_because_it_stands_in_many_texts() -> None:
-    assert repeated(credential(value="1234567")) == {}
+    assert build_replacements(credential(value="1234567")) == {}
 
 
 @given(
@@ -73,13 +73,13 @@ def test_a_short_value_is_left_alone_because_it_stands_in_many_texts() -> None:
 def test_a_head_without_a_placeholder_passes_unchanged(headers: list[tuple[str, str]], target: str) -> None:
     texts = [(name, f"Basic {value}" if name == "authorization" else value) for name, value in headers]
     sent = [(b"Host", API.encode()), *((name.encode(), text.strip().encode()) for name, text in texts)]
-    found = admitted(Request("GET", f"/{target}", sent, API, 443), [credential(API)])
+    found = admit_request(ClientRequest("GET", f"/{target}", sent, API, 443), [credential(API)])
     assert (found.target, list(found.headers), list(found.used)) == (f"/{target}", sent, [])
 
 
 def test_a_body_in_chunks_has_no_other_length() -> None:
     sent = [(b"Host", API.encode()), (b"Content-Length", b"3"), (b"Transfer-Encoding", b"chunked")]
-    found = admitted(Request("POST", "/", sent, API, 443), [])
+    found = admit_request(ClientRequest("POST", "/", sent, API, 443), [])
     assert found.headers == [sent[0], sent[2]]
 
 
@@ -88,7 +88,7 @@ def test_a_login_with_any_value_arrives_as_it_is(value: bytes) -> None:
     from base64 import b64decode, b64encode
 
     login = b"Basic " + b64encode(f"ada:{MARK}".encode())
-    request = Request("GET", "/", [(b"Host", API.encode()), (b"Authorization", login)], API, 443)
-    found = admitted(request, [credential(API)._replace(value=value)])
+    request = ClientRequest("GET", "/", [(b"Host", API.encode()), (b"Authorization", login)], API, 443)
+    found = admit_request(request, [credential(API)._replace(value=value)])
     assert b64decode(found.headers[1][1][6:]) == b"ada:" + value
     assert "made-up-value" not in repr(found)

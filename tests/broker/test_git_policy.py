@@ -35,8 +35,8 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
     ],
 )
 def test_only_settings_that_run_nothing_are_harmless(key: str, value: str, is_harmless: bool) -> None:
-    from factorywager.broker.containment.git.policy import Policy
+    from factorywager.broker.containment.git.policy import GitConfigPolicy
 
-    policy = Policy(["/made-up/shop"], ["/made-up/shop", "/made-up/state"])
+    policy = GitConfigPolicy(["/made-up/shop"], ["/made-up/shop", "/made-up/state"])
     current = {"remote.origin.url": ["https://git.example.test/a.git"]}
     assert bool(policy.select_harmless("/made-up/shop/.git", current, {key: [value]})) == is_harmless

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from hpack import Encoder
 from hyperframe.frame import Frame, HeadersFrame, SettingsFrame
 
-from factorywager.broker.certificates import Authority
+from factorywager.broker.certificates import CertificateAuthority
 from harness.parts import node_home
 from harness.process import eventually
 
@@ -66,11 +66,11 @@ class Orders(grpc.GenericRpcHandler):
         return b""
 
 
-def signed(authority: Authority) -> tuple[str, str]:
+def signed(authority: CertificateAuthority) -> tuple[str, str]:
     """A key and its certificate, for a server that reads them itself."""
-    key, sealed, password = authority._of_servers
+    key, sealed, password = authority._server_key
     plain = load_pem_private_key(sealed, password).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    return plain.decode(), authority._signed(API, key).decode() + authority.pem
+    return plain.decode(), authority._issue_certificate(API, key).decode() + authority.pem
 
 
 @pytest.fixture
@@ -79,7 +79,7 @@ def orders() -> Orders:
 
 
 @pytest.fixture
-def place(orders: Orders, authority: Authority) -> Iterator[int]:
+def place(orders: Orders, authority: CertificateAuthority) -> Iterator[int]:
     """The port of a server of gRPC."""
     key, certificate = signed(authority)
     server = grpc.server(ThreadPoolExecutor(8), handlers=[orders])
@@ -211,7 +211,7 @@ def test_a_server_that_cannot_be_reached_has_its_reason(started: Callable[..., R
 
 
 def test_a_refusal_comes_after_the_settings_of_the_server(
-    started: Callable[..., Running], authority: Authority
+    started: Callable[..., Running], authority: CertificateAuthority
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         running = started(credential(f"{API}/a"), places={(API, 443): listener.getsockname()[1]})
@@ -220,7 +220,7 @@ def test_a_refusal_comes_after_the_settings_of_the_server(
         head = HeadersFrame(1, Encoder().encode(fields), flags=["END_HEADERS", "END_STREAM"])
         with running.raw() as client:
             client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + SettingsFrame(0).serialize() + head.serialize())
-            server = authority._made(API).wrap_socket(listener.accept()[0], server_side=True)
+            server = authority._create_context(API).wrap_socket(listener.accept()[0], server_side=True)
             eventually(lambda: running.known.notes, "it is refused")
             server.sendall(SettingsFrame(0, {SettingsFrame.MAX_FRAME_SIZE: 1 << 20}).serialize())
             frame, length = Frame.parse_frame_header(memoryview(client.recv(9)))
@@ -262,7 +262,9 @@ way.on('connect', (_, socket) => {
 """
 
 
-def test_a_client_without_grpc_gets_answers_and_refusals(started: Callable[..., Running], authority: Authority) -> None:
+def test_a_client_without_grpc_gets_answers_and_refusals(
+    started: Callable[..., Running], authority: CertificateAuthority
+) -> None:
     node = str(node_home() / "bin/node")
     key, certificate = signed(authority)
     server = subprocess.Popen(

@@ -15,7 +15,7 @@ from factorywager.errors import FactoryWagerError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model.settings import BROKER
-from factorywager.tools.placeholders import HOST, placeholder
+from factorywager.tools.placeholders import BROKER_HOST, request_placeholder
 
 from .conftest import OTHER
 from .running import API, MARK, VALUE, Answer, Running, ask, basic, credential
@@ -24,7 +24,7 @@ from .upstream import Upstream
 
 def hand_over(running: Running, **said: str) -> Answer:
     body = json.dumps({"name": "git:x", "server": OTHER, "value": VALUE} | said)
-    return running.ask("POST", "/", body=body, host=HOST)
+    return running.ask("POST", "/", body=body, host=BROKER_HOST)
 
 
 def test_a_login_counts_at_its_server_alone(running: Running, upstream: Upstream) -> None:
@@ -56,7 +56,7 @@ def test_only_the_run_s_own_broker_gets_a_value(started: Callable[..., Running],
     def mark(at: Running, password: str) -> str:
         address = f"http://fw:{password}@127.0.0.1:{at.port}"
         environment = {BROKER: address, "HTTPS_PROXY": address, "SSL_CERT_FILE": str(file)}
-        return run(placeholder("git:x", VALUE.encode(), f"https://{OTHER}", Deadline(20), environment))
+        return run(request_placeholder("git:x", VALUE.encode(), f"https://{OTHER}", Deadline(20), environment))
 
     assert mark(own, own.broker.password) == hand_over(own).body.decode()
     with pytest.raises(PlatformError, match="is not trusted"):

@@ -14,11 +14,11 @@ import pytest
 from factorywager.broker import recovery
 from factorywager.broker.commands.mcp_server import MAX_TIMEOUT, build_server
 from factorywager.errors import CorruptError
-from factorywager.running.environment import environment, inherited
-from factorywager.tools.agent_variables import FORWARDED, is_store_variable
+from factorywager.running.environment import build_environment, read_own_environment
+from factorywager.tools.agent_variables import FORWARDED_VARIABLES, is_store_variable
 from factorywager.tools.integrations.codex import TOOL_TIMEOUT
 from factorywager.transports.bus import address
-from factorywager.transports.bus.address import Address, session_bus_addresses
+from factorywager.transports.bus.address import BusAddress, session_bus_addresses
 
 
 def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
@@ -36,7 +36,7 @@ def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
     assert "XDG_RUNTIME_DIR" not in os.environ  # there is no session
     (own / "bus").touch()
     recovery.restore_variables({})
-    assert session_bus_addresses() == [Address(str(own / "bus"))]
+    assert session_bus_addresses() == [BusAddress(str(own / "bus"))]
 
 
 def test_settings_are_restored_and_store_tokens_stay_private(own_environment: None) -> None:
@@ -44,8 +44,8 @@ def test_settings_are_restored_and_store_tokens_stay_private(own_environment: No
     agent = {"FACTORYWAGER_PROFILE": "staging", "FACTORYWAGER_SERVICE": "x", "BAO_TOKEN": "made-up", "MODEL_KEY": "k"}
     recovery.restore_variables(agent)
     assert [os.environ.get(name) for name in agent] == ["staging", "from-the-entry", "made-up", None]
-    assert b"BAO_TOKEN" not in environment(inherited(), {})
-    assert environment(inherited(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
+    assert b"BAO_TOKEN" not in build_environment(read_own_environment(), {})
+    assert build_environment(read_own_environment(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
 
 
 def test_a_caller_with_another_home_gets_nothing_restored(own_environment: None) -> None:
@@ -86,7 +86,7 @@ def test_every_variable_that_a_store_reads_is_restored() -> None:
     names = {name for text in sources for name in re.findall(r'environ(?:ment)?(?:\.get\(|\[)f?"([A-Z_]+)', text)}
     names |= set(re.findall(r'^    "([A-Z_]+)",$', (stores / "programs.py").read_text(), re.MULTILINE))
     assert "AWS_PROFILE" in names
-    assert {name for name in names if name not in FORWARDED and not is_store_variable(name)} == set()
+    assert {name for name in names if name not in FORWARDED_VARIABLES and not is_store_variable(name)} == set()
 
 
 def test_agents_wait_longer_than_the_longest_time_limit() -> None:

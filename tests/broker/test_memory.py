@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.certificates import Authority
+from factorywager.broker.certificates import CertificateAuthority
 
 from .running import API, MARK, VALUE, basic
 from .upstream import Upstream
@@ -22,15 +22,15 @@ MOST = 12 * MEBIBYTE  # above the peak at startup, which depends on the Python a
 
 PROGRAM = """
 import asyncio, json, socket, sys
-from factorywager.broker.credential import Credential
+from factorywager.broker.credential import BrokerCredential
 from factorywager.broker.proxy import Broker
-from factorywager.project.manifest.requests import parse
+from factorywager.project.manifest.requests import parse_request_rule
 
 host, port, mark, value, trusted = sys.argv[1:]
 
 class Known:
     def now(self):
-        return [Credential("API_TOKEN", mark, value.encode(), [parse(host)])]
+        return [BrokerCredential("API_TOKEN", mark, value.encode(), [parse_request_rule(host)])]
     renewed = now
     def note(self, *_):
         pass
@@ -49,7 +49,7 @@ def _read_peak(pid: int) -> int:
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.unmeasured
-def test_memory_does_not_grow_with_the_body(upstream: Upstream, authority: Authority) -> None:
+def test_memory_does_not_grow_with_the_body(upstream: Upstream, authority: CertificateAuthority) -> None:
     received = []
 
     def take(connection: ssl.SSLSocket) -> None:

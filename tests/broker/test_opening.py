@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.broker import opening
-from factorywager.broker.certificates import Authority
-from factorywager.broker.environment import authorities
-from factorywager.broker.refusal import Refusal
-from factorywager.broker.routes import Routes
+from factorywager.broker.certificates import CertificateAuthority
+from factorywager.broker.environment import collect_ca_bundle
+from factorywager.broker.refusal import Rejection
+from factorywager.broker.routes import Connector
 from factorywager.errors import UnavailableError
 
 from .running import API
@@ -23,10 +23,10 @@ from .upstream import Upstream
 LATER = {"asyncio", "h11", "subprocess", "factorywager.broker.proxy"}
 PROGRAM = """
 import socket, sys
-from factorywager.broker.process_main import FolderFiles, Opening
+from factorywager.broker.process_main import FolderFiles, BrokerEndpoint
 
 folder = FolderFiles(base=sys.argv[1])
-opening = Opening(folder, socket.create_server(("127.0.0.1", 0)))
+opening = BrokerEndpoint(folder, socket.create_server(("127.0.0.1", 0)))
 folder.close()
 print(*sys.modules)
 """
@@ -47,23 +47,23 @@ def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment:
 def test_a_missing_package_is_told_before_the_command_starts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(opening, "find_spec", lambda name: None)
     with pytest.raises(UnavailableError, match="requires the `broker` extra") as raised:
-        opening.Opening(None, None)
+        opening.BrokerEndpoint(None, None)
     assert "broker" in raised.value.hint
 
 
 def test_authorities_in_a_directory_of_the_caller_are_trusted(tmp_path: Path) -> None:
     """As OpenSSL reads it: beside the file, and with colons between several."""
-    made = Authority().pem.encode()
+    made = CertificateAuthority().pem.encode()
     (tmp_path / "company.pem").write_bytes(b"a company's\n" + made)
-    of_system = authorities({}).pem
-    found = authorities({"SSL_CERT_DIR": f"/nowhere:{tmp_path}"})
+    of_system = collect_ca_bundle({}).pem
+    found = collect_ca_bundle({"SSL_CERT_DIR": f"/nowhere:{tmp_path}"})
     assert (found.pem, found.warnings) == (of_system + made, [])
 
 
 def test_a_faulty_certificate_of_the_caller_is_named_in_each_answer(upstream: Upstream) -> None:
     faulty = "-----BEGIN CERTIFICATE-----\nbm9uZQ==\n-----END CERTIFICATE-----\n"
-    routes = Routes({(API, 443): upstream.port}, faulty, None, "")
+    routes = Connector({(API, 443): upstream.port}, faulty, None, "")
     routes.prepare()
     for _ in range(2):
-        with pytest.raises(Refusal, match="your CA bundle contains an invalid certificate"):
+        with pytest.raises(Rejection, match="your CA bundle contains an invalid certificate"):
             asyncio.run(routes.connect(API, 443, protocol="http/1.1"))

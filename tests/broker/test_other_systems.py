@@ -34,5 +34,5 @@ def test_windows_offers_only_rules_that_both_shells_take_literally(
 ) -> None:
     """The agent chooses the path, and the user pastes the command."""
     monkeypatch.setattr(refusal, "os", SimpleNamespace(name="nt"))
-    command = refusal.spell_rule_command("TOKEN", f"GET a.test{path}")
+    command = refusal.format_rule_command("TOKEN", f"GET a.test{path}")
     assert command == (f'factorywager rule add TOKEN "GET a.test{path}"' if is_offered else "")

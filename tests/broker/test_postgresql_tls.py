@@ -12,7 +12,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-from factorywager.broker.database_url import at_broker
+from factorywager.broker.database_url import rewrite_database_url
 from factorywager.cli.main import main
 from factorywager.detection.login import Login
 from factorywager.transports.postgresql.scram import verifier
@@ -66,7 +66,9 @@ def through_broker(
 ) -> subprocess.CompletedProcess[str]:
     running = started(credential("{}:{}".format(*place), name="DATABASE_URL", value=url), places={place: place[1]})
     running.broker.environment.update(environment)
-    return psql(at_broker(url.encode(), MARK, f"http://127.0.0.1:{running.port}", environment), environment, *query)
+    return psql(
+        rewrite_database_url(url.encode(), MARK, f"http://127.0.0.1:{running.port}", environment), environment, *query
+    )
 
 
 # The method in pg_hba.conf, the host, the URL's options, variables, and our error: empty if the login succeeds.

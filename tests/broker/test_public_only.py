@@ -63,7 +63,7 @@ def names(monkeypatch: pytest.MonkeyPatch) -> dict[str, list[str]]:
 
 def make_policy(*extra: str) -> ProjectCredentials:
     policy = ProjectCredentials()
-    policy.take(
+    policy.receive(
         {
             "root": "/project",
             "manifest": {},

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 import pytest
 
-from factorywager.broker.certificates import Authority
+from factorywager.broker.certificates import CertificateAuthority
 from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, ending
 
 from .conftest import OTHER
@@ -147,7 +147,7 @@ def test_an_ended_handshake_is_told_from_a_refused_one(
 
 
 def test_a_certificate_is_always_verified(started: Callable[..., Running], upstream: Upstream) -> None:
-    answer = started(credential(API), trusted=Authority().pem).ask("GET", "/user", KEY)
+    answer = started(credential(API), trusted=CertificateAuthority().pem).ask("GET", "/user", KEY)
     assert answer.status == 502
     assert answer.reason.startswith(f"factorywager: the certificate of {API} is not trusted: ")
     wrong = started(credential(API, "wrong.example.test"), places={("wrong.example.test", 443): upstream.port})
@@ -155,7 +155,7 @@ def test_a_certificate_is_always_verified(started: Callable[..., Running], upstr
 
 
 def test_a_server_that_wants_a_client_certificate_is_named(started: Callable[..., Running]) -> None:
-    authority = Authority()
+    authority = CertificateAuthority()
     context = authority.context(API)
     context.load_verify_locations(cadata=authority.pem)
     context.verify_mode = ssl.CERT_REQUIRED

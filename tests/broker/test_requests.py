@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from factorywager.broker.certificates import Authority
+from factorywager.broker.certificates import CertificateAuthority
 
 from .conftest import OTHER
 from .running import API, MARK, VALUE, Running, ask, basic, credential
@@ -138,7 +138,7 @@ def test_an_answer_with_a_placeholder_of_another_length_is_complete(started: Cal
 
 
 def test_a_host_without_a_rule_has_its_own_certificate_and_gets_no_value(
-    running: Running, upstream: Upstream, authority: Authority
+    running: Running, upstream: Upstream, authority: CertificateAuthority
 ) -> None:
     running.context = ssl.create_default_context(cadata=authority.pem)
     running.ask("GET", "/user", BEARER, host=OTHER)

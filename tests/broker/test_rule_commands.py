@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.broker import uses
-from factorywager.broker.uses import Uses
-from factorywager.project.manifest.requests import parse
+from factorywager.broker.uses import RuleUsageLog
+from factorywager.project.manifest.requests import parse_request_rule
 from harness.command_line import CommandLine
 from harness.terminal import Terminal, at_terminal
 
@@ -179,8 +179,8 @@ def test_a_rule_is_added_where_the_others_are(project: CommandLine) -> None:
     assert "already exists in factorywager.local.toml:2:1" in project("rule", "add", "OTHER", "a.test").err
 
 
-def _uses(project: CommandLine) -> Uses:
-    return Uses(os.path.realpath(project.directory), project.env)
+def _uses(project: CommandLine) -> RuleUsageLog:
+    return RuleUsageLog(os.path.realpath(project.directory), project.env)
 
 
 def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: CommandLine) -> None:
@@ -193,11 +193,11 @@ def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: Comm
     )
     assert project("allow").status == 0
     noted = _uses(project)
-    noted.note("refused", "GITHUB_TOKEN", "GET api.github.com/user")  # before there was a rule
+    noted.record("refused", "GITHUB_TOKEN", "GET api.github.com/user")  # before there was a rule
     for number in range(14):
-        noted.note("used", "GITHUB_TOKEN", f"GET api.github.com/users/{number}")
+        noted.record("used", "GITHUB_TOKEN", f"GET api.github.com/users/{number}")
     for _ in range(2):
-        noted.note("refused", "STRIPE_KEY", "GET a.test/v1/balance")
+        noted.record("refused", "STRIPE_KEY", "GET a.test/v1/balance")
     done = project("rule", "list")
     rows = [line.split("  ") for line in done.out.decode().splitlines()]
     assert [[cell.strip() for cell in row if cell][:3] for row in rows] == [
@@ -242,12 +242,12 @@ for number in range(60):
 
 
 def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
-    rules = [parse("GET a.test/maps/*?key"), parse("POST a.test")]
-    noted = Uses("/p", _state(tmp_path))
+    rules = [parse_request_rule("GET a.test/maps/*?key"), parse_request_rule("POST a.test")]
+    noted = RuleUsageLog("/p", _state(tmp_path))
     for request in ("GET a.test/maps/1", "GET a.test/maps/2?key", "POST a.test/x", "GET b.test/gone"):
-        noted.note("used", "A", request, rules)
-    noted.note("refused", "A", "GET a.test/maps/1", rules)
-    assert [(use.request, use.outcome, use.times) for use in noted.all()] == [
+        noted.record("used", "A", request, rules)
+    noted.record("refused", "A", "GET a.test/maps/1", rules)
+    assert [(use.request, use.outcome, use.times) for use in noted.read_all()] == [
         ("GET a.test/maps/*?key", "used", 2),
         ("POST a.test", "used", 1),
         ("GET b.test/gone", "used", 1),
@@ -258,31 +258,33 @@ def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
 @pytest.mark.external
 def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Although the file is summed up every few lines."""
-    monkeypatch.setattr(uses, "_LONGEST", 2000)
-    noted = Uses("/p", _state(tmp_path))
+    monkeypatch.setattr(uses, "_MAX_LOG_BYTES", 2000)
+    noted = RuleUsageLog("/p", _state(tmp_path))
     other = subprocess.Popen([sys.executable, "-c", _NOTE, str(tmp_path)])
-    threads = [threading.Thread(target=lambda: [noted.note("used", "A", "0.test") for _ in range(30)]) for _ in (1, 2)]
+    threads = [
+        threading.Thread(target=lambda: [noted.record("used", "A", "0.test") for _ in range(30)]) for _ in (1, 2)
+    ]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
     assert other.wait(60) == 0
-    assert {use.request: use.times for use in noted.all()} == {"0.test": 80, "1.test": 20, "2.test": 20}
-    assert Uses("/q", _state(tmp_path)).all() == []
+    assert {use.request: use.times for use in noted.read_all()} == {"0.test": 80, "1.test": 20, "2.test": 20}
+    assert RuleUsageLog("/q", _state(tmp_path)).read_all() == []
 
 
 def test_the_uses_are_bounded_private_and_without_a_value(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(uses, "_LONGEST", 2000)
-    noted = Uses("/p", _state(tmp_path))
-    noted.note("refused", "BOT", "POST a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3 + "/send")
-    assert [use.request for use in noted.all()] == ["POST a.test"]
+    monkeypatch.setattr(uses, "_MAX_LOG_BYTES", 2000)
+    noted = RuleUsageLog("/p", _state(tmp_path))
+    noted.record("refused", "BOT", "POST a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3 + "/send")
+    assert [use.request for use in noted.read_all()] == ["POST a.test"]
     for number in range(100):
-        noted.note("refused", "A", f"GET a.test/{number}/{'x' * 2000}")
+        noted.record("refused", "A", f"GET a.test/{number}/{'x' * 2000}")
     (file,) = (tmp_path / "state").rglob("*.log")
     assert file.stat().st_size <= 2000
     assert file.stat().st_mode & 0o077 == 0
-    assert noted.all()[-1].request.startswith("GET a.test/99/")
+    assert noted.read_all()[-1].request.startswith("GET a.test/99/")
     with file.open("ab") as damaged:
         damaged.write(b'["A", "cut off')
-    noted.note("used", "A", "b.test")
-    assert noted.all()[-1].request == "b.test"
+    noted.record("used", "A", "b.test")
+    assert noted.read_all()[-1].request == "b.test"

@@ -10,9 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.detection.tokens import APIS, TOKENS
-from factorywager.model.fields import InvalidError
-from factorywager.project.kinds.encoded import issuer_of
-from factorywager.project.manifest.requests import FORM, described, parse, parse_host
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.kinds.encoded import parse_issuer
+from factorywager.project.manifest.requests import RULE_PATTERN, describe_as_rule, parse_host, parse_request_rule
 
 _HOST = "api.example.test"
 
@@ -22,7 +22,7 @@ def _allows(rule: str, request: str) -> bool:
     method, _, url = request.partition(" ")
     server, slash, path = url.partition("/")
     host, _, port = server.partition(":")
-    return parse(rule).allows(method, host, int(port or 443), slash + path)
+    return parse_request_rule(rule).allows(method, host, int(port or 443), slash + path)
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_a_rule_allows_what_it_names(rule: str, allowed: list[str], refused: lis
 
 
 def test_a_value_goes_into_the_named_parameter_or_a_header() -> None:
-    of_parameter, of_header = parse(f"GET {_HOST}/geocode?key"), parse(f"GET {_HOST}/geocode")
+    of_parameter, of_header = parse_request_rule(f"GET {_HOST}/geocode?key"), parse_request_rule(f"GET {_HOST}/geocode")
     made = ("GET", _HOST, 443, "/geocode")
     assert of_parameter.allows(*made, "key")
     assert not of_parameter.allows(*made, "callback")
@@ -86,8 +86,8 @@ def test_a_description_of_a_request_is_a_rule_that_allows_it(
     method: str, host: str, port: int, path: str, repeats: int, parameter: str
 ) -> None:
     path = f"/{path}" * repeats
-    text = described(method, host, port, path, parameter)
-    rule = parse(text)
+    text = describe_as_rule(method, host, port, path, parameter)
+    rule = parse_request_rule(text)
     assert rule.allows(method, host, port, path, parameter)
     assert str(rule) == text
     assert not rule.allows(method, f"x{host}", port, path, parameter)
@@ -111,9 +111,9 @@ def test_the_text_of_a_rule_reads_back(
 ) -> None:
     text = f"{','.join(methods)}{' ' if methods else ''}{host}{'' if port is None else f':{port}'}"
     text += "".join(f"/{segment}" for segment in segments) + (f"?{parameter}" if parameter else "")
-    rule = parse(text)
-    assert parse(str(rule)) == rule
-    assert re.fullmatch(FORM.pattern, str(rule))
+    rule = parse_request_rule(text)
+    assert parse_request_rule(str(rule)) == rule
+    assert re.fullmatch(RULE_PATTERN.pattern, str(rule))
 
 
 def _plainly(rule: list[str], path: list[str]) -> bool:
@@ -132,7 +132,7 @@ _PATTERNS = st.lists(st.sampled_from(["a", "b", "ab", "*", "a*", "*b", "*a*b", "
 
 @given(_PATTERNS, _FEW)
 def test_wildcards_match_as_if_everything_were_tried(rule: list[str], path: list[str]) -> None:
-    found = parse(f"h/{'/'.join(rule)}").allows("GET", "h", 443, f"/{'/'.join(path)}")
+    found = parse_request_rule(f"h/{'/'.join(rule)}").allows("GET", "h", 443, f"/{'/'.join(path)}")
     assert found == _plainly(rule, path)
 
 
@@ -147,7 +147,7 @@ def test_wildcards_match_as_if_everything_were_tried(rule: list[str], path: list
 )
 def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
     """An expression that tried every way would not end in this universe's time."""
-    assert not parse(f"h{rule}").allows("GET", "h", 443, path)
+    assert not parse_request_rule(f"h{rule}").allows("GET", "h", 443, path)
 
 
 @pytest.mark.parametrize(
@@ -170,19 +170,19 @@ def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
 )
 def test_another_text_is_no_rule_and_is_not_repeated(text: str, why: str | None) -> None:
     if why is None:
-        assert parse(text).host == text.lower()
+        assert parse_request_rule(text).host == text.lower()
         return
-    with pytest.raises(InvalidError, match=why) as caught:
-        parse(text)
+    with pytest.raises(InvalidValueError, match=why) as caught:
+        parse_request_rule(text)
     assert "made-up" not in str(caught.value)
 
 
 def test_a_host_alone_is_a_host() -> None:
-    assert parse_host("docs.example.test:8443").reaches("docs.example.test", 8443)
-    with pytest.raises(InvalidError, match="must be a host without a method or path"):
+    assert parse_host("docs.example.test:8443").matches_server("docs.example.test", 8443)
+    with pytest.raises(InvalidValueError, match="must be a host without a method or path"):
         parse_host("docs.example.test/a")
 
 
 def test_the_apis_belong_to_issuers_and_are_rules() -> None:
-    assert APIS.keys() <= {issuer_of(token.name) for token in TOKENS}
-    assert {str(parse(text)) for text in APIS.values()} == set(APIS.values())
+    assert APIS.keys() <= {parse_issuer(token.name) for token in TOKENS}
+    assert {str(parse_request_rule(text)) for text in APIS.values()} == set(APIS.values())

@@ -10,14 +10,14 @@ from urllib.parse import quote, urlsplit
 
 import pytest
 
-from factorywager.broker.credential import Credential
-from factorywager.broker.exchange import Admitted, Request, admitted
-from factorywager.broker.placeholder import placeholder
-from factorywager.broker.refusal import Refusal
-from factorywager.broker.restorer import Restorer, repeated
+from factorywager.broker.credential import BrokerCredential
+from factorywager.broker.exchange import AdmittedRequest, ClientRequest, admit_request
+from factorywager.broker.placeholder import make_placeholder
+from factorywager.broker.refusal import Rejection
+from factorywager.broker.restorer import ResponseMasker, build_replacements
 from factorywager.broker.suggestions import suggest_rule
-from factorywager.model.fields import InvalidError
-from factorywager.project.manifest.requests import parse
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.manifest.requests import parse_request_rule
 
 from .running import API, Running, basic, credential
 
@@ -39,15 +39,15 @@ _AZURE = (
 _U = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 
 
-def declare(value: str, *rules: str) -> Credential:
-    return credential(*rules, name="HOOK", mark=placeholder("HOOK", value=value), value=value)
+def declare(value: str, *rules: str) -> BrokerCredential:
+    return credential(*rules, name="HOOK", mark=make_placeholder("HOOK", value=value), value=value)
 
 
-def send(url: str, *known: Credential, **headers: str) -> Admitted:
+def send(url: str, *known: BrokerCredential, **headers: str) -> AdmittedRequest:
     parts = urlsplit(url)
     target = parts.path + (f"?{parts.query}" if parts.query else "")
     sent = [(name.encode(), text.encode()) for name, text in headers.items()]
-    return admitted(Request("POST", target, sent, parts.hostname, 443), known)
+    return admit_request(ClientRequest("POST", target, sent, parts.hostname, 443), known)
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def send(url: str, *known: Credential, **headers: str) -> Admitted:
     ],
 )
 def test_placeholder_keeps_the_shape_and_no_secret(value: str, shape: str) -> None:
-    made = {placeholder("HOOK", value=value) for _ in range(10)}
+    made = {make_placeholder("HOOK", value=value) for _ in range(10)}
     assert len(made) == 10
     for text in made:
         assert re.fullmatch(shape, text)
@@ -86,7 +86,7 @@ def test_jwt_placeholder_decodes_and_has_no_private_claim(length: int) -> None:
     claims = {"iss": "supabase", "ref": "x" * length, "role": "anon", "email": "ada@example.test", "exp": 1}
     parts = [json.dumps({"alg": "HS256", "kid": "madeup"}).encode(), json.dumps(claims).encode(), HEX.encode()]
     value = ".".join(urlsafe_b64encode(each).decode().rstrip("=") for each in parts)
-    text = placeholder("SUPABASE_KEY", value=value)
+    text = make_placeholder("SUPABASE_KEY", value=value)
     header, payload, signature = (urlsafe_b64decode(f"{each}==") for each in text.split("."))
     assert json.loads(header) == {"alg": "HS256", "typ": "JWT"}
     assert json.loads(payload).keys() == {"jti", "iss", "exp", "role"}
@@ -104,7 +104,7 @@ def test_request_to_a_placeholder_url_reaches_the_real_url(value: str, is_sugges
     head = send(known.placeholder, known)
     assert head.target == "/" + value.split("/", 3)[3]
     assert list(head.used) == [known]
-    assert Restorer(repeated(known)).whole(value.encode()) == known.placeholder.encode()
+    assert ResponseMasker(build_replacements(known)).mask(value.encode()) == known.placeholder.encode()
 
 
 def test_parts_that_a_client_rearranges_are_replaced_both_ways() -> None:
@@ -113,12 +113,12 @@ def test_parts_that_a_client_rearranges_are_replaced_both_ways() -> None:
     head = send(f"https://discord.com/api/v10/webhooks/{number}/{token}/messages/1?wait=true", known)
     assert head.target == f"/api/v10/webhooks/{DISCORD.split('webhooks/')[1]}/messages/1?wait=true"
     answer = json.dumps(DISCORD.split("/")[-2:]).encode()
-    assert json.loads(Restorer(repeated(known)).whole(answer)) == [number, token]
+    assert json.loads(ResponseMasker(build_replacements(known)).mask(answer)) == [number, token]
 
 
 def test_ordinary_word_after_the_token_stays_in_an_answer() -> None:
     known = declare(f"https://{API}/{KEY}/messages", API)
-    answer = Restorer(repeated(known)).whole(f'{{"messages": "{KEY}"}}'.encode())
+    answer = ResponseMasker(build_replacements(known)).mask(f'{{"messages": "{KEY}"}}'.encode())
     assert json.loads(answer) == {"messages": known.placeholder.split("/")[-2]}
 
 
@@ -163,21 +163,21 @@ def test_rule_allows_a_token_at_one_position_in_the_path(spell: Callable[[str], 
 )
 def test_secret_is_blocked_at_any_other_position(value: str, rule: str, url: str) -> None:
     known = declare(value, rule)
-    with pytest.raises(Refusal) as raised:
+    with pytest.raises(Rejection) as raised:
         send("https://" + url.replace("@", re.split("[/=]", known.placeholder)[-1]), known)
     assert KEY not in raised.value.text + raised.value.request
 
 
 def test_rule_has_one_position_for_the_secret() -> None:
-    with pytest.raises(InvalidError, match="at most once"):
-        parse(f"{API}/{{secret}}/{{secret}}")
+    with pytest.raises(InvalidValueError, match="at most once"):
+        parse_request_rule(f"{API}/{{secret}}/{{secret}}")
 
 
 def test_rotated_url_is_used_unless_its_format_changed() -> None:
     known = declare(SLACK, "hooks.slack.com")
     rotated = known._replace(value=SLACK.replace("B07", "B99").encode())
     assert "/B99MADEUP99/" in send(known.placeholder, rotated).target
-    with pytest.raises(Refusal, match="no longer has the format"):
+    with pytest.raises(Rejection, match="no longer has the format"):
         send(known.placeholder, known._replace(value=b"something else"))
 
 

@@ -15,7 +15,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from factorywager.flow.progress import ignore
+from factorywager.flow.progress import ignore_progress
 from factorywager.health.checkup import reading
 from factorywager.health.checkup.findings import Exposure
 from factorywager.health.checkup.search import search_files
@@ -165,7 +165,7 @@ def write_files(home: Path, files: Mapping[str, str]) -> None:
 
 
 def find_rows(home: Path, **environment: str) -> dict[str, Exposure]:
-    found = search_files([str(home)], environment, 300, ignore)
+    found = search_files([str(home)], environment, 300, ignore_progress)
     assert found.gaps == []
     return {os.path.relpath(file, home).replace(os.sep, "/"): each for each in found.exposures for file in each.files}
 

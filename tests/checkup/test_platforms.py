@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.flow.progress import Progress, ignore
+from factorywager.flow.progress import Progress, ignore_progress
 from factorywager.health.checkup import search
 from factorywager.health.checkup.advice import list_fixes
 from factorywager.health.checkup.findings import Exposure
@@ -62,7 +62,7 @@ def _write_file(path: Path, text: str = f"API_TOKEN={VALUE}") -> str:
 
 def test_each_tools_own_folder_is_checked(laptop: Path) -> None:
     expected = {_write_file(laptop / name, text): tool for name, (tool, text) in PLACES.items()}
-    found = search_files([str(laptop)], {"ONEDRIVE": str(laptop / "OneDrive")}, 300, ignore)
+    found = search_files([str(laptop)], {"ONEDRIVE": str(laptop / "OneDrive")}, 300, ignore_progress)
     assert {each.files[0]: each.tool or each.kind for each in found.exposures} == expected
 
 
@@ -74,7 +74,7 @@ def test_a_repository_above_the_home_is_no_project(
     (tmp_path / "outer/.git").mkdir(parents=True)
     _write_file(home / folder / ".env")
     monkeypatch.setenv("HOME", str(home))
-    (row,) = search_files([str(home)], {}, 300, ignore).exposures
+    (row,) = search_files([str(home)], {}, 300, ignore_progress).exposures
     assert row.project == str(home / folder)
 
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from factorywager.flow.progress import ignore
+from factorywager.flow.progress import ignore_progress
 from factorywager.health.checkup import search
 from factorywager.health.checkup.reading import examine_environment
-from factorywager.health.checkup.search import Searched, search_files
+from factorywager.health.checkup.search import CheckupSearchResult, search_files
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
 TOKEN = "ghp" + "_" + VALUE + "u8Ke"
@@ -77,11 +77,11 @@ def _write_files(home: Path, files: Mapping[str, str]) -> None:
         (home / name).write_text(text.replace("@@", "@\1").replace("@", VALUE).replace("\1", "@") + "\n")
 
 
-def _search(folder: Path, seconds: float = 30, **environment: str) -> Searched:
-    return search_files([str(folder)], environment, seconds, ignore)
+def _search(folder: Path, seconds: float = 30, **environment: str) -> CheckupSearchResult:
+    return search_files([str(folder)], environment, seconds, ignore_progress)
 
 
-def _list_kinds(found: Searched, home: Path) -> dict[str, str]:
+def _list_kinds(found: CheckupSearchResult, home: Path) -> dict[str, str]:
     return {Path(file).relative_to(home).as_posix(): each.kind for each in found.exposures for file in each.files}
 
 

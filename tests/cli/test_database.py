@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.api.database import Database, from_url
+from factorywager.api.database import DatabaseCredentials, parse_url
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Secret
 from harness.command_line import CommandLine
@@ -13,27 +13,27 @@ from harness.command_line import CommandLine
 @pytest.mark.parametrize(
     "given",
     [
-        Database("localhost", "5432", "me", Secret("p@ss: %/?#&=+ \u5bc6"), "shop/eu"),
-        Database("::1", "5433", "me:you@here", Secret("x"), "d"),
-        Database("fe80::1%eth0", "1", "u", Secret("[x]:1"), "d?a=b"),
-        Database("/var/Run/postgresql", "5432", "u", Secret("p"), "d"),
+        DatabaseCredentials("localhost", "5432", "me", Secret("p@ss: %/?#&=+ \u5bc6"), "shop/eu"),
+        DatabaseCredentials("::1", "5433", "me:you@here", Secret("x"), "d"),
+        DatabaseCredentials("fe80::1%eth0", "1", "u", Secret("[x]:1"), "d?a=b"),
+        DatabaseCredentials("/var/Run/postgresql", "5432", "u", Secret("p"), "d"),
     ],
     ids=["password", "address", "zone", "socket"],
 )
-def test_every_url_that_is_printed_is_read(given: Database) -> None:
-    read = from_url(given.url())
+def test_every_url_that_is_printed_is_read(given: DatabaseCredentials) -> None:
+    read = parse_url(given.url())
     assert read == {**given._asdict(), "password": given.password.reveal()}
 
 
 def test_what_a_url_lacks_is_left_out() -> None:
-    assert from_url(Secret("postgres://db.example/shop")) == {"host": "db.example", "database": "shop"}
-    assert from_url(Secret("postgresql://me@db.example")) == {"host": "db.example", "user": "me"}
+    assert parse_url(Secret("postgres://db.example/shop")) == {"host": "db.example", "database": "shop"}
+    assert parse_url(Secret("postgresql://me@db.example")) == {"host": "db.example", "user": "me"}
 
 
 @pytest.mark.parametrize("url", ["mysql://u:p@h/d", "postgresql://u:p@h/d?sslmode=require", "postgresql://u:p@h/d#x"])
 def test_a_url_that_five_entries_cannot_hold_is_refused(url: str) -> None:
     with pytest.raises(ArgumentValueError, match="nothing was stored"):
-        from_url(Secret(url))
+        parse_url(Secret(url))
 
 
 def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:

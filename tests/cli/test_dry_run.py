@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.options import RehearsedOptions
-from factorywager.cli.registry import GROUPS, NAMES, load
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.registry import GROUPS, NAMES, load_command
 from factorywager.errors import AccessDeniedError
 from factorywager.model.operation import Verb
 from factorywager.model.settings import DEFAULT_SERVICE
-from factorywager.operations.rehearsal import _REHEARSED
+from factorywager.operations.rehearsal import _DRY_RUN_VERBS
 from harness import lender, team
 from harness.backups import PUBLIC, back_up
 from harness.command_line import CommandLine, Done
@@ -189,7 +189,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         (command.directory / "bin" / "git-credential-factorywager").touch(0o755)
         command.env["PATH"] = f"{command.directory / 'bin'}:{command.env['PATH']}"
     before = _snapshot(command)
-    rehearses = issubclass(load(name).Options, RehearsedOptions)
+    rehearses = issubclass(load_command(name).Options, DryRunOptions)
     if rehearses:
         dry = _run(command, name, "--dry-run")
         assert _snapshot(command) == before
@@ -206,7 +206,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
 
 
 def test_every_verb_that_writes_is_rehearsed() -> None:
-    assert {verb for verb in Verb.ALL if verb.writes} <= _REHEARSED
+    assert {verb for verb in Verb.ALL if verb.writes} <= _DRY_RUN_VERBS
 
 
 # each of these is refused by the real run, and its dry run says the same

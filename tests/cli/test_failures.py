@@ -13,7 +13,7 @@ from factorywager.cli import main as module
 from factorywager.errors import PlatformError, StorageFullError
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
-from factorywager.stores.choice import Only
+from factorywager.stores.choice import FixedChoice
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.registry import Registry
 from factorywager.stores.store import Options, Terms
@@ -49,7 +49,7 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Callable[[MemoryStore], None]:
     """Makes a store the one that commands of this process use."""
 
     def use(store: MemoryStore) -> None:
-        monkeypatch.setattr(Registry, "choice", lambda *_: Only(store))
+        monkeypatch.setattr(Registry, "choice", lambda *_: FixedChoice(store))
 
     return use
 

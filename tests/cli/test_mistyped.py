@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from factorywager.cli import mistyped
-from factorywager.cli.mistyped import unknown_command
+from factorywager.cli.mistyped import make_unknown_command_error
 from factorywager.cli.output import describe_error
 from factorywager.cli.registry import NAMES
 from factorywager.errors import LockedError, PlatformError
@@ -42,18 +42,18 @@ TOKEN = "sk_live_" + "4eC39HqLyjWDarjtT1zdp7dc"
     ],
 )
 def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
-    assert unknown_command(typed).message == f"unknown command; did you mean `fw {meant}`?"
+    assert make_unknown_command_error(typed).message == f"unknown command; did you mean `fw {meant}`?"
 
 
 @pytest.mark.parametrize("typed", ["undelete", "unpurge", "reset", "team foo", TOKEN])
 def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
-    error = unknown_command(typed)
+    error = make_unknown_command_error(typed)
     assert error.message == "unknown command"
     assert typed not in str(error.hint)
 
 
 def test_help_for_a_mistyped_command_suggests_its_help() -> None:
-    assert "did you mean `fw help delete`?" in str(unknown_command("delte", explained=True))
+    assert "did you mean `fw help delete`?" in str(make_unknown_command_error("delte", in_help=True))
 
 
 def test_every_synonym_leads_to_a_command() -> None:

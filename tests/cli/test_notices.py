@@ -13,7 +13,7 @@ import pytest
 
 from factorywager.cli import registry
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.output import OPTIONS, in_options
+from factorywager.cli.output import HINT_OPTIONS, rewrite_as_options
 from factorywager.errors import FallbackWarning
 from harness.command_line import CommandLine
 from harness.sources import trees
@@ -125,7 +125,7 @@ def test_every_argument_that_a_hint_names_has_an_option() -> None:
     """The command line would show it as it is."""
     named = {found for _, text in _said() if " (" in text for found in re.findall(r" \(([a-z_]+)=[^()]*\)", text)}
     assert {"force", "timeout", "without"} <= named
-    assert named <= {spelling.partition("=")[0] for spelling in OPTIONS}
+    assert named <= {spelling.partition("=")[0] for spelling in HINT_OPTIONS}
 
 
 @cache
@@ -164,16 +164,16 @@ def _bare_options(text: str) -> list[str]:
 
 @cache
 def _own() -> frozenset[str]:
-    commands = [registry.load(name).Options for name in registry.NAMES]
+    commands = [registry.load_command(name).Options for name in registry.NAMES]
     return frozenset(flag for options in (CommonOptions, *commands) for field in options.FIELDS for flag in field.flags)
 
 
 def test_the_command_line_spells_every_way_out_as_an_option() -> None:
-    assert in_options("use the vault (FACTORYWAGER_STORE=vault)") == "use the vault (--store vault)"
-    assert in_options("wait (timeout=), or go on (force=True)") == "wait (--timeout), or go on (--force)"
-    assert in_options("leave it out (without='A B')") == "leave it out (--except 'A B')"
-    assert in_options("keep them (treatment=keep)") == "keep them (--keep)"
-    assert set(OPTIONS.values()) <= _own()
+    assert rewrite_as_options("use the vault (FACTORYWAGER_STORE=vault)") == "use the vault (--store vault)"
+    assert rewrite_as_options("wait (timeout=), or go on (force=True)") == "wait (--timeout), or go on (--force)"
+    assert rewrite_as_options("leave it out (without='A B')") == "leave it out (--except 'A B')"
+    assert rewrite_as_options("keep them (treatment=keep)") == "keep them (--keep)"
+    assert set(HINT_OPTIONS.values()) <= _own()
 
 
 def test_a_hint_of_the_library_has_the_option_on_the_command_line(command: CommandLine) -> None:

@@ -7,11 +7,11 @@ import argparse
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.cli.mistyped import unknown_command
+from factorywager.cli.mistyped import make_unknown_command_error
 from factorywager.cli.options import CommonOptions, argument, flag, option, optional, remaining, repeated
-from factorywager.cli.parser import parser
-from factorywager.cli.reader import HelpWanted, read
-from factorywager.cli.registry import NAMES, load
+from factorywager.cli.parser import build_parser
+from factorywager.cli.reader import HelpRequested, parse_options
+from factorywager.cli.registry import NAMES, load_command
 from factorywager.errors import ArgumentValueError
 
 
@@ -40,7 +40,7 @@ class Files(CommonOptions):
 
 
 def _read(*words: str) -> Options:
-    return read(Options, words, "fw any")
+    return parse_options(Options, words, "fw any")
 
 
 def test_options_stand_before_between_and_after_arguments() -> None:
@@ -65,7 +65,7 @@ def test_an_option_may_be_repeated_and_arguments_may_look_like_options() -> None
     assert _read("x", "--only", "a", "--only=b").only == ("a", "b")
     assert _read("--", "-x", "--quick").value == "--quick"
     assert _read("x", "-").value == "-"
-    assert read(Files, ["a", "--json", "b"], "any").files == ("a", "b")
+    assert parse_options(Files, ["a", "--json", "b"], "any").files == ("a", "b")
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str,
 )
 def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str, named: bool) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        read(Files, ["--store", "vault", "a", word], "fw any", 2)
+        parse_options(Files, ["--store", "vault", "a", word], "fw any", 2)
     hidden = "unknown option in argument 2 after `any` (not shown, in case it is a secret)"
     assert caught.value.message == (f"unknown option: {word}" if named else hidden)
 
@@ -114,16 +114,16 @@ def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str,
 )
 def test_a_guess_is_made_only_where_an_option_is_near(mistyped: str, meant: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        read(Files, [mistyped], "fw any")
+        parse_options(Files, [mistyped], "fw any")
     assert caught.value.message.partition("did you mean ")[2].rstrip("?") == meant
 
 
 def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
-    assert "did you mean `fw team list`?" in str(unknown_command("team lst"))
-    error = unknown_command("team foo")
+    assert "did you mean `fw team list`?" in str(make_unknown_command_error("team lst"))
+    error = make_unknown_command_error("team foo")
     assert "did you mean" not in str(error)
     assert error.hint == "run `fw help team` to list the commands"
-    assert "did you mean `fw vault`?" in str(unknown_command("vualt"))
+    assert "did you mean `fw vault`?" in str(make_unknown_command_error("vualt"))
 
 
 def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
@@ -140,14 +140,14 @@ def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
 @pytest.mark.parametrize("word", ["-h", "--help"])
 def test_help_is_asked_for_in_any_place(word: str) -> None:
     for words in ((word,), ("x", word), ("x", "--count", "2", word)):
-        with pytest.raises(HelpWanted):
+        with pytest.raises(HelpRequested):
             _read(*words)
 
 
 @pytest.mark.parametrize("name", NAMES)
 def test_help_and_completion_know_what_the_reader_reads(name: str) -> None:
-    kind = load(name).Options
-    made: argparse.ArgumentParser = parser(name, kind, None)
+    kind = load_command(name).Options
+    made: argparse.ArgumentParser = build_parser(name, kind, None)
     shown = {flag for action in made._actions for flag in action.option_strings}
     assert shown == {flag for field in kind.FIELDS for flag in field.flags} | {"-h", "--help"}
     text = " ".join(made.format_help().split())

@@ -11,9 +11,9 @@ import pytest
 
 from factorywager import errors
 from factorywager.cli import main
-from factorywager.cli.options import CommonOptions, Field
-from factorywager.cli.registry import NAMES, load
-from factorywager.cli.statuses import FOUND, PERSON, UNSEARCHED
+from factorywager.cli.options import CommonOptions, OptionField
+from factorywager.cli.registry import NAMES, load_command
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNSEARCHED
 from factorywager.transports.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
@@ -27,11 +27,11 @@ _ERRORS = PATH.with_name("errors.md").read_text()
 _STATUSES = _ERRORS.partition("## Exit statuses")[2].partition("\n## ")[0]
 
 
-def _fields(name: str) -> tuple[Field, ...]:
-    return load(name).Options.FIELDS
+def _fields(name: str) -> tuple[OptionField, ...]:
+    return load_command(name).Options.FIELDS
 
 
-def _flags(fields: Iterable[Field]) -> set[str]:
+def _flags(fields: Iterable[OptionField]) -> set[str]:
     return {flag for field in fields for flag in field.flags}
 
 
@@ -99,7 +99,17 @@ def test_every_exit_status_is_documented_with_its_codes() -> None:
     found = {(int(status), code) for status, codes in rows for code in re.findall(r"`(\w+)`", codes)}
     assert found == wanted
     bare = {int(status) for status, codes in rows if not codes.strip()}
-    assert bare == {0, FOUND, UNSEARCHED, PERSON, NOT_EXECUTABLE, NOT_FOUND, main.BUG, main.STOPPED, main.OUTPUT_CLOSED}
+    assert bare == {
+        0,
+        EXIT_FOUND,
+        EXIT_UNSEARCHED,
+        EXIT_NEEDS_ATTENTION,
+        NOT_EXECUTABLE,
+        NOT_FOUND,
+        main.EXIT_BUG,
+        main.EXIT_INTERRUPTED,
+        main.EXIT_OUTPUT_CLOSED,
+    }
 
 
 # For every command, lines that prepare the vault and the one whose document is checked.

@@ -9,8 +9,8 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from factorywager import Secret
-from factorywager.api.database import Database
-from factorywager.cli.output import shown
+from factorywager.api.database import DatabaseCredentials
+from factorywager.cli.output import escape_text
 from factorywager.errors import ArgumentValueError
 from factorywager.model.storable import require_storable
 
@@ -21,7 +21,7 @@ _TEXT = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0
 @given(_TEXT, _TEXT, _TEXT, _TEXT)
 def test_every_part_of_the_url_comes_back(host: str, user: str, password: str, database: str) -> None:
     assume(":" not in host)
-    with Database(host, "6543", user, Secret(password), database).url().lease() as view:
+    with DatabaseCredentials(host, "6543", user, Secret(password), database).url().lease() as view:
         url = str(view, "ascii")
     parts = urlsplit(url)
     assert (parts.scheme, parts.port) == ("postgresql", 6543)
@@ -41,7 +41,7 @@ def test_every_part_of_the_url_comes_back(host: str, user: str, password: str, d
     ],
 )
 def test_hosts_that_are_no_plain_names(host: str, place: str) -> None:
-    with Database(host, "5432", "u", Secret("p"), "d").url().lease() as url:
+    with DatabaseCredentials(host, "5432", "u", Secret("p"), "d").url().lease() as url:
         assert str(url, "ascii") == f"postgresql://u:p@{place}:5432/d"
 
 
@@ -62,5 +62,5 @@ def test_values_are_accepted_just_when_they_are_text_without_nul(raw: bytes) -> 
 @pytest.mark.long
 @given(st.text())
 def test_what_is_shown_can_be_printed_and_ordinary_text_is_left_alone(text: str) -> None:
-    assert shown(text).isprintable()
-    assert shown(text) == text or not text.isprintable()
+    assert escape_text(text).isprintable()
+    assert escape_text(text) == text or not text.isprintable()

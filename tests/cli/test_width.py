@@ -9,10 +9,10 @@ import sys
 
 import pytest
 
-from factorywager.cli.help import everything, family, reflowed, screen
-from factorywager.cli.parser import parser
-from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load
-from factorywager.cli.terminal.width import table, width, wrapped
+from factorywager.cli.help import format_all_commands, format_family, format_overview, reflow
+from factorywager.cli.parser import build_parser
+from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load_command
+from factorywager.cli.terminal.width import display_width, layout_table, wrap_lines
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
 
@@ -20,11 +20,11 @@ from harness.terminal import Terminal
 @pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
 def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", str(columns))
-    said = {"": screen(), "--all": everything()} | {name: family(name) for name in FAMILIES}
+    said = {"": format_overview(), "--all": format_all_commands()} | {name: format_family(name) for name in FAMILIES}
     for name in NAMES:
-        command = load(name)
-        said[name] = parser(f"factorywager {name}", command.Options, reflowed(command.__doc__ or "")).format_help()
-    lines = [line.strip() for text in said.values() for line in text.splitlines() if width(line) > columns]
+        command = load_command(name)
+        said[name] = build_parser(f"factorywager {name}", command.Options, reflow(command.__doc__ or "")).format_help()
+    lines = [line.strip() for text in said.values() for line in text.splitlines() if display_width(line) > columns]
     assert [line for line in lines if " " in line] == []  # one word is left to the terminal, to be copied whole
 
 
@@ -95,7 +95,7 @@ def test_a_table_fits_a_terminal_and_lacks_nothing(columns: int, command: Comman
 
 
 def _said(rows: list[list[str]], available: int, spare: tuple[str, ...] = ()) -> list[str]:
-    return [line for lines in table(rows, available, spare) for line in lines]
+    return [line for lines in layout_table(rows, available, spare) for line in lines]
 
 
 @pytest.mark.parametrize("name", ["STRIPE_SECRET_KEY", "密码" * 8])
@@ -105,11 +105,11 @@ def test_a_table_loses_its_spare_columns_then_wraps_and_breaks_no_name(name: str
     assert "HASH" in " ".join(_said(rows, 100))
     for available in range(40, 86):
         said = _said(rows, available, ("HASH",))
-        assert max(map(width, said)) <= available
+        assert max(map(display_width, said)) <= available
         assert name in " ".join(said)
         assert "stands" in " ".join(said)
     assert _said(rows, 60, ("HASH",))[0].split() == ["NAME", "WHY"]
-    assert len(_said(rows, 60, ("HASH",))) == (2 if width(name) < 20 else 3)
+    assert len(_said(rows, 60, ("HASH",))) == (2 if display_width(name) < 20 else 3)
 
 
 def test_a_name_that_no_line_can_hold_is_left_to_the_terminal() -> None:
@@ -119,16 +119,16 @@ def test_a_name_that_no_line_can_hold_is_left_to_the_terminal() -> None:
 
 def test_lines_are_broken_at_spaces_and_commands_in_back_quotes_stay_whole() -> None:
     text = "hint: it is gone: `fw set NAME` stores it, and `fw list --all --store vault` shows others"
-    assert wrapped(text, 40, 6) == [
+    assert wrap_lines(text, 40, 6) == [
         "hint: it is gone: `fw set NAME` stores",
         "      it, and",
         "      `fw list --all --store vault`",
         "      shows others",
     ]
-    assert wrapped("one two  three", 9) == ["one two", "three"]
-    assert wrapped("one two  three", 40) == ["one two  three"]
-    assert wrapped("it's `open and long", 10) == ["it's `open", "and long"]
-    assert wrapped(f"error: {'x' * 50}: it is gone", 40, 7) == [f"error: {'x' * 50}:", "       it is gone"]
+    assert wrap_lines("one two  three", 9) == ["one two", "three"]
+    assert wrap_lines("one two  three", 40) == ["one two  three"]
+    assert wrap_lines("it's `open and long", 10) == ["it's `open", "and long"]
+    assert wrap_lines(f"error: {'x' * 50}: it is gone", 40, 7) == [f"error: {'x' * 50}:", "       it is gone"]
 
 
 @pytest.mark.parametrize("available", range(40, 201, 8))
@@ -138,7 +138,7 @@ def test_lines_are_broken_at_spaces_and_commands_in_back_quotes_stay_whole() -> 
 def test_no_head_and_no_word_is_ever_broken(available: int, heads: tuple[str, ...]) -> None:
     rows = [[f"{number}-{'x' * 28}" for number, _ in enumerate(heads)] for _ in range(2)]
     said = _said([list(heads), *rows], available)
-    assert max(map(width, said)) <= available
+    assert max(map(display_width, said)) <= available
     assert {word for line in said for word in line.split()} == {*heads, *rows[0]}
 
 
@@ -202,9 +202,9 @@ def test_width_is_what_the_c_library_counts(text: str) -> None:
     counted = subprocess.run(
         ["wc", "-L"], input=text.encode(), env={"LC_ALL": "C.UTF-8"}, capture_output=True, check=True
     )
-    assert width(text) == int(counted.stdout)
+    assert display_width(text) == int(counted.stdout)
 
 
 @pytest.mark.parametrize("text", ["👨\u200d👩\u200d👧", "❤\ufe0f", "é\x1bé"])
 def test_joined_emoji_and_control_characters(text: str) -> None:
-    assert width(text) == 2
+    assert display_width(text) == 2

@@ -13,7 +13,7 @@ from jeepney.low_level import HeaderFields, Message, Parser
 from factorywager import AsyncSecrets, Secrets
 from factorywager.errors import DeadlineError
 from factorywager.stores.secret_service.store import SecretServiceStore
-from factorywager.transports.bus.wire.conversation import MOST_UNANSWERED, Router
+from factorywager.transports.bus.wire.conversation import MAX_PENDING_CALLS, Router
 from harness.caller import Caller, in_threads
 from harness.gnome_keyring import GnomeKeyring
 from harness.process import eventually
@@ -141,10 +141,10 @@ def test_a_thousand_objects_share_a_connection(keyring: GnomeKeyring, store: Sec
         values = await asyncio.gather(*(each.get(SERVICE, NAMES[0]) for each in (first, *others)))
         assert set(values) == {NAMES[0]}
         await asyncio.gather(*(each.aclose() for each in others))
-        link = store._links.find(asyncio.get_running_loop())
+        link = store._connections.find(asyncio.get_running_loop())
         assert await first.get(SERVICE, NAMES[1]) == NAMES[1]
         assert link is not None
-        assert link is store._links.find(asyncio.get_running_loop()), "closing the others has closed it"
+        assert link is store._connections.find(asyncio.get_running_loop()), "closing the others has closed it"
         await first.aclose()
         assert link.bus.closed
 
@@ -158,7 +158,7 @@ def test_fifty_threads_make_few_calls(store: SecretServiceStore, wire: Wire, key
     secrets.get_many(SERVICE, NAMES)
     wire.clear()
     keyring.freeze()
-    links = store._links
+    links = store._connections
 
     def all_asked() -> bool:
         link = links._blocking
@@ -351,7 +351,7 @@ def test_a_thousand_reads_at_once(store: SecretServiceStore, open_secrets, wire:
     outcomes = secrets.together([several(number) for number in range(count)])
     for number, found in enumerate(outcomes):
         assert found == [NAMES[(number + turn) % len(NAMES)] for turn in range(1000 // count)]
-    assert wire.most_unanswered <= MOST_UNANSWERED
+    assert wire.most_unanswered <= MAX_PENDING_CALLS
     assert wire.idle()
 
 

@@ -149,7 +149,7 @@ def test_looking_waits_for_no_writer(cached: Caller, home: Path, open_secrets) -
     _gives(cached, "one")
     writer = VaultStore(home)
     blocking.run(writer.access.open(Terms(Deadline(5), False)))
-    with writer.access.lent(Deadline(5)) as opened:
+    with writer.access.borrow(Deadline(5)) as opened:
         opened.engine.execute("begin exclusive")
         with under(0.5):
             assert [_look(cached) for _ in range(20)] == [None] * 20
@@ -160,7 +160,7 @@ def test_looking_waits_for_no_writer(cached: Caller, home: Path, open_secrets) -
 
 def test_a_thread_that_uses_the_vault_costs_the_others_no_value(cached: Caller, store: VaultStore) -> None:
     _gives(cached, "one")
-    with store.access.lent(Deadline(5)):
+    with store.access.borrow(Deadline(5)):
         assert _look(cached) is None
     assert _look(cached) == "one"
 

@@ -203,9 +203,9 @@ def test_process_pools(store: Store, service: str, method: str) -> None:
 
 def test_a_child_has_no_part_in_a_dialog_of_its_parent() -> None:
     prompts = DaemonPrompts()
-    prompts._on("shown")
-    assert status_of(fork(lambda: prompts._on("shown"))) == 0  # its own
-    prompts._on("completed")
+    prompts._transition("shown")
+    assert status_of(fork(lambda: prompts._transition("shown"))) == 0  # its own
+    prompts._transition("completed")
 
 
 # --- memory ---------------------------------------------------------------------------------------------

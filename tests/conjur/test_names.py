@@ -6,24 +6,24 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
-from factorywager.stores.conjur.names import TOP, ref_of, variable_of
+from factorywager.stores.conjur.names import ROOT_SERVICE, decode_ref, encode_variable_id
 
 TEXTS = st.text("aA/:% ", min_size=1, max_size=6)
 
 
 @given(service=TEXTS, name=TEXTS)
 def test_every_entry_comes_back_or_has_no_variable(service: str, name: str) -> None:
-    variable = variable_of(Ref(service, name))
+    variable = encode_variable_id(Ref(service, name))
     assert (variable is None) == ("/" in name)
-    assert variable is None or ref_of(variable) == Ref(service, name)
+    assert variable is None or decode_ref(variable) == Ref(service, name)
 
 
 @given(variable=TEXTS)
 def test_no_two_variables_are_one_entry(variable: str) -> None:
-    ref = ref_of(variable)
-    assert ref is None or variable_of(ref) == variable
+    ref = decode_ref(variable)
+    assert ref is None or encode_variable_id(ref) == variable
 
 
 def test_names_that_policies_give() -> None:
-    assert ref_of("prod/db/password") == Ref("prod/db", "password")
-    assert ref_of("password") == Ref(TOP, "password")
+    assert decode_ref("prod/db/password") == Ref("prod/db", "password")
+    assert decode_ref("password") == Ref(ROOT_SERVICE, "password")

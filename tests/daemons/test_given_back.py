@@ -81,7 +81,7 @@ def test_a_watch_begins_with_its_call(store: Callable[[], Store]) -> None:
 
 def test_a_watch_that_is_broken_off_ends(store: Callable[[], Store], monkeypatch: pytest.MonkeyPatch) -> None:
     """And what is not read does not end the connection that others use."""
-    monkeypatch.setattr(conversation, "MOST_UNTAKEN", 20)
+    monkeypatch.setattr(conversation, "MAX_QUEUED_SIGNALS", 20)
     secrets = Secrets(store(), service=SERVICE, interactive=False)
     for number in range(3):
         watch = secrets.watch()

@@ -40,7 +40,7 @@ def test_a_daemon_is_known_by_its_program(program: str, product: str, tmp_path: 
         process.stdin.write(b"it runs\n")
         process.stdin.flush()
         process.stdout.readline()
-        assert daemons.Daemon.of(process.pid).product == product
+        assert daemons.KeyringDaemon.from_pid(process.pid).product == product
         process.stdin.close()
 
 
@@ -71,4 +71,4 @@ def test_a_daemon_is_known_whatever_its_process_is_called(
 def test_a_daemon_that_imitates_another_has_none_of_its_ways() -> None:
     """As oo7-daemon does, so that GNOME's settings can change its passwords."""
     imitated = '<node><interface name="org.gnome.keyring.InternalUnsupportedGuiltRiddenInterface"/></node>'
-    assert daemons.Daemon().described(imitated) == daemons.Daemon()
+    assert daemons.KeyringDaemon().identify_by_interface(imitated) == daemons.KeyringDaemon()

@@ -11,7 +11,7 @@ from factorywager import Secrets
 from factorywager.errors import CorruptError, DeadlineError, InteractionNotAllowedError, UnreadableWarning
 from factorywager.flow import Deadline, blocking
 from factorywager.stores.secret_service import session
-from factorywager.stores.secret_service.states import RETRIES, Retry
+from factorywager.stores.secret_service.states import RETRIES, RetryPolicy
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Terms
 from harness.bus import Bus
@@ -55,7 +55,7 @@ def test_a_session_that_the_daemon_forgot_is_opened_anew(daemon: Daemon) -> None
         lambda: secrets.set(SERVICE, "token", "one"),
     ):
         assert act() in ("one", None)
-        link = blocking.run(store._links.obtain(Deadline(20)))
+        link = blocking.run(store._connections.obtain(Deadline(20)))
         link.session += "0"
         assert act() in ("one", None)
         assert secrets.get(SERVICE, "token") == "one"
@@ -66,9 +66,11 @@ def test_kwallet_is_given_no_public_key_that_it_misreads(kwallet: KWallet, monke
     """One that begins with 0xFF and a byte from 0x80 on: it agrees on another key, and might store nonsense."""
     kwallet.start()
     misread = [0xE2E8C79C262D9D551B17A7547AAC3FA2DA97A917] * 4
-    draw = session._drawn
-    monkeypatch.setattr(session, "_drawn", lambda: misread.pop() if misread else draw())
-    monkeypatch.setitem(cast(dict[str, Retry], RETRIES), "session lost", RETRIES["session lost"]._replace(again=0))
+    draw = session._generate_exponent
+    monkeypatch.setattr(session, "_generate_exponent", lambda: misread.pop() if misread else draw())
+    monkeypatch.setitem(
+        cast(dict[str, RetryPolicy], RETRIES), "session lost", RETRIES["session lost"]._replace(again=0)
+    )
     with Secrets("secret-service", interactive=True, timeout=60) as secrets:
         secrets.set(SERVICE, "token", "one")
         assert secrets.get(SERVICE, "token") == "one"
@@ -81,7 +83,7 @@ def test_neither_vouches_for_the_order_of_its_signals(daemon: Daemon) -> None:
     store = SecretServiceStore()
     assert blocking.run(store.stamps(Terms(Deadline(20), False))) is None
     assert Secrets(store, interactive=False).get(SERVICE, "token") == "one"
-    assert blocking.run(store._links.obtain(Deadline(20))).paths._paths == {}
+    assert blocking.run(store._connections.obtain(Deadline(20))).paths._paths == {}
     store.close()
 
 

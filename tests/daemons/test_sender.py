@@ -72,7 +72,9 @@ def _serve(bus: Bus, daemon: DBusConnection) -> Callable[[], None]:
 
 
 def _calls(bus: BlockingBus | AsyncBus) -> list[list[MethodCall]]:
-    return [[dbus.hello(), dbus.add_match(api.OWNER_CHANGED), bus.router.hear_owner(api.BUS_NAME), api.greeting()]]
+    return [
+        [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), bus.router.trust_name_owner(api.BUS_NAME), api.greeting()]
+    ]
 
 
 def test_a_forged_reply_is_not_taken_for_the_daemons(bus: Bus, daemon: DBusConnection) -> None:
@@ -103,7 +105,7 @@ def test_nor_in_asyncio(bus: Bus, daemon: DBusConnection) -> None:
 def test_a_refusal_without_a_sender_is_the_buss_own() -> None:
     """As from Flatpak's proxy, which stands in the bus's place and lets nobody else's message pass without one."""
     router = dbus.Router()
-    _, exchange = router.send([router.hear_owner(api.BUS_NAME), api.greeting()])
+    _, exchange = router.send([router.trust_name_owner(api.BUS_NAME), api.greeting()])
     for serial in (1, 2):
         made = new_error(_asked(":1.1", serial), "org.freedesktop.DBus.Error.ServiceUnknown")
         router.receive(made.serialise(serial))
@@ -115,7 +117,7 @@ def test_a_daemon_that_starts_while_it_is_greeted_is_heard(bus: Bus, monkeypatch
     asked."""
     bus.enter(monkeypatch)
     connection = BlockingBus.connect(Deadline(PATIENCE))
-    owner = connection.router.hear_owner(api.BUS_NAME)
+    owner = connection.router.trust_name_owner(api.BUS_NAME)
     _, _, reply = connection.call([dbus.hello(), dbus.add_match(api.OWNER_CHANGED), owner], Deadline(PATIENCE))
     assert dbus.error_name(reply) == "org.freedesktop.DBus.Error.NameHasNoOwner"
     with bus.connect() as daemon:
@@ -131,7 +133,7 @@ def test_a_forged_change_of_owner_is_no_change(bus: Bus, daemon: DBusConnection)
     connection = BlockingBus.connect(Deadline(PATIENCE))
     heard = connection.router.subscribe(api.is_owner_change)
     hello, *_ = connection.call(
-        [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), connection.router.hear_owner(api.BUS_NAME)],
+        [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), connection.router.trust_name_owner(api.BUS_NAME)],
         Deadline(PATIENCE),
     )
     with bus.connect() as hostile:

@@ -16,10 +16,10 @@ import pytest
 import factorywager
 from factorywager import AsyncSecrets
 from factorywager.cli import main as module
-from factorywager.cli.reader import read, split
-from factorywager.cli.registry import NAMES, load
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import NAMES, load_command
 from factorywager.demo.commands import demo, sandbox
-from factorywager.demo.commands.sandbox import ENTRIES, Sandbox
+from factorywager.demo.commands.sandbox import ENTRIES, ExampleProject
 from factorywager.errors import PlatformError
 from factorywager.model.ref import DEMO, VAULT
 from harness.bus import Bus
@@ -91,13 +91,13 @@ def test_it_shows_each_command_and_what_that_prints(command: CommandLine) -> Non
 
 
 def test_every_command_and_call_that_it_shows_exists() -> None:
-    lines = [scene.command for scene in demo._SCENES] + re.findall(r"^  (fw .+?)  ", demo._NEXT, re.M)
+    lines = [scene.command for scene in demo._SCENES] + re.findall(r"^  (fw .+?)  ", demo._NEXT_STEPS, re.M)
     assert "fw run -- npm start" in lines
     for program, *words in (line.split() for line in lines):
         if program == "fw":
-            line = split(words)
+            line = split_command_line(words)
             assert line.command in NAMES
-            read(load(line.command).Options, line.arguments, program)
+            parse_options(load_command(line.command).Options, line.arguments, program)
     for scene in demo._SCENES:
         owner, _, call = scene.call.removeprefix("await ").rpartition(".")
         assert not scene.call or hasattr(AsyncSecrets if owner else factorywager, call.partition("(")[0])
@@ -156,11 +156,11 @@ def test_a_keyring_is_used_and_emptied_and_a_project_around_left_alone(
 def test_it_cleans_up_after_ctrl_c_and_after_errors(
     failure: BaseException, status: int, monkeypatch: pytest.MonkeyPatch, place: Path
 ) -> None:
-    def fail(self: Sandbox, line: str) -> list[str]:
+    def fail(self: ExampleProject, line: str) -> list[str]:
         assert len(list(place.iterdir())) == 1
         raise failure
 
-    monkeypatch.setattr(Sandbox, "run", fail)
+    monkeypatch.setattr(ExampleProject, "run", fail)
     assert module.main(["demo", "--store", "vault"]) == status
 
 

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
-from factorywager.stores.doppler.names import TOP, ref_of, secret_of
+from factorywager.stores.doppler.names import ROOT_SERVICE, decode_ref, encode_secret_name
 
 TEXTS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), min_size=1, max_size=12)
 ODD = st.text("aAX4_/.", min_size=1, max_size=6)
@@ -17,30 +17,30 @@ ODD = st.text("aAX4_/.", min_size=1, max_size=6)
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
 def test_every_entry_has_a_name_and_comes_back(service: str, name: str) -> None:
-    secret = secret_of(Ref(service, name))
+    secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch("[A-Z_][A-Z0-9_]*", secret)
-    assert ref_of(secret) == Ref(service, name)
+    assert decode_ref(secret) == Ref(service, name)
 
 
 @given(secret=st.text("AFX4_", min_size=1, max_size=12))
 def test_no_two_secrets_are_one_entry(secret: str) -> None:
-    ref = ref_of(secret)
-    assert ref is None or secret_of(ref) == secret
+    ref = decode_ref(secret)
+    assert ref is None or encode_secret_name(ref) == secret
 
 
 @pytest.mark.parametrize(
     ("ref", "secret"),
     [
-        (Ref(TOP, "DB_URL"), "DB_URL"),
-        (Ref(TOP, "DATABASE__HOST"), "DATABASE__HOST"),
+        (Ref(ROOT_SERVICE, "DB_URL"), "DB_URL"),
+        (Ref(ROOT_SERVICE, "DATABASE__HOST"), "DATABASE__HOST"),
         (Ref("shop", "DB_URL"), "SHOP___DB_URL"),
-        (Ref(TOP, "DOPPLER_CONFIG"), "___DOPPLER_CONFIG"),
+        (Ref(ROOT_SERVICE, "DOPPLER_CONFIG"), "___DOPPLER_CONFIG"),
     ],
 )
 def test_names_that_people_read(ref: Ref, secret: str) -> None:
-    assert secret_of(ref) == secret
-    assert ref_of(secret) == ref
+    assert encode_secret_name(ref) == secret
+    assert decode_ref(secret) == ref
 
 
 def test_doppler_s_own_secrets_are_no_entries() -> None:
-    assert ref_of("DOPPLER_CONFIG") is None
+    assert decode_ref("DOPPLER_CONFIG") is None

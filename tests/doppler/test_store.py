@@ -18,7 +18,7 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline, blocking
 from factorywager.model import Ref, Secret
-from factorywager.stores.doppler.names import secret_of
+from factorywager.stores.doppler.names import encode_secret_name
 from factorywager.stores.doppler.store import DopplerStore
 from factorywager.stores.store import Terms
 from harness.doppler import MANAGED, DopplerApi, refusal
@@ -65,7 +65,7 @@ def test_a_value_that_doppler_would_change_is_not_sent(secrets: Secrets, server:
 
 def test_a_restricted_secret_is_not_absent_and_costs_only_itself(secrets: Secrets, server: DopplerApi) -> None:
     secrets.set_many({"OPEN": "one", "CLOSED": "two"})
-    server.restricted.add(secret_of(Ref(SERVICE, "CLOSED")))
+    server.restricted.add(encode_secret_name(Ref(SERVICE, "CLOSED")))
     try:
         with pytest.raises(AccessDeniedError, match="restricted"):
             secrets.get("CLOSED")

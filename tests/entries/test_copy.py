@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.entries.clipboard.keeper import KINDS, Mark
+from factorywager.entries.clipboard.keeper import KINDS, ValueFingerprint
 from factorywager.entries.clipboard.programs import ProgramClipboard
-from factorywager.entries.clipboard.wayland import gives_control
-from factorywager.entries.commands.copying import choose
+from factorywager.entries.clipboard.wayland import supports_data_control
+from factorywager.entries.commands.copying import choose_clipboard
 from factorywager.model import Secret
 from harness.command_line import CommandLine
 from harness.display import Sway, XDisplay
@@ -108,8 +108,8 @@ def test_what_a_clipboard_manager_has_taken_over_is_emptied(desktop: XDisplay | 
     clipboard.put(value)
     desktop.copy(VALUE)
     eventually(lambda: clipboard.wait(0.1) and not clipboard.serves, "the other program has it")
-    assert clipboard.holds(Mark(value))
-    assert not clipboard.holds(Mark(Secret("another")))
+    assert clipboard.holds(ValueFingerprint(value))
+    assert not clipboard.holds(ValueFingerprint(Secret("another")))
     clipboard.empty()
     assert desktop.paste() == b""
 
@@ -222,8 +222,8 @@ def test_programs_of_other_systems(name: str, tmp_path: Path) -> None:
     value = Secret(VALUE)
     clipboard.put(value)
     assert (tmp_path / "there").read_text() == VALUE
-    assert clipboard.holds(Mark(value))
-    assert not clipboard.holds(Mark(Secret("another")))
+    assert clipboard.holds(ValueFingerprint(value))
+    assert not clipboard.holds(ValueFingerprint(Secret("another")))
     clipboard.empty()
     assert (tmp_path / "there").read_text() == ""
 
@@ -250,7 +250,7 @@ def test_the_clipboard_that_is_chosen(
         (tmp_path / program).touch(0o755)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    assert choose({**environment, "PATH": str(tmp_path)}) == kind
+    assert choose_clipboard({**environment, "PATH": str(tmp_path)}) == kind
 
 
 def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -260,7 +260,7 @@ def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch
         listener.bind("wayland-0")
         listener.listen()
         listener.setblocking(False)
-        assert not gives_control({"WAYLAND_DISPLAY": "wayland-0"})
+        assert not supports_data_control({"WAYLAND_DISPLAY": "wayland-0"})
         with pytest.raises(BlockingIOError):
             listener.accept()
 

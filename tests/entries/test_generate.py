@@ -9,7 +9,7 @@ from importlib.resources import files
 
 import pytest
 
-from factorywager.project.generation import drawn
+from factorywager.project.generation import generate_random
 from harness.command_line import CommandLine
 
 ALPHANUMERIC = set(string.ascii_letters + string.digits)
@@ -59,7 +59,7 @@ def test_words(command: CommandLine) -> None:
 def test_every_class_is_there_and_no_character_is_preferred() -> None:
     """Seven characters in 4,000 passwords: each count is within six standard deviations."""
     recipe = {"kind": "password", "length": 8, "characters": "abAB12!"}
-    passwords = [drawn(recipe).decode() for _ in range(4000)]
+    passwords = [generate_random(recipe).decode() for _ in range(4000)]
     assert all(each & set(word) for word in passwords for each in ({*"ab"}, {*"AB"}, {*"12"}, {*"!"}))
     counts = Counter("".join(passwords))
     for one, other in ("ab", "AB", "12"):
@@ -67,7 +67,7 @@ def test_every_class_is_there_and_no_character_is_preferred() -> None:
 
 
 def test_a_short_password_of_many_classes_ends() -> None:
-    assert len(drawn({"kind": "password", "length": 1, "characters": "aA1!"})) == 1
+    assert len(generate_random({"kind": "password", "length": 1, "characters": "aA1!"})) == 1
 
 
 def test_show_and_json(command: CommandLine) -> None:

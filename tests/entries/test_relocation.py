@@ -107,8 +107,8 @@ def test_what_a_store_cannot_keep_is_lost_only_with_leave(filled: CommandLine) -
 def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLine) -> None:
     former = [Former(Secret(f"value-{number}"), None) for number in range(12)]
     with closing(Operations(VaultStore())) as operations:
-        kept, lost = run(moving.fitted(moving.Original(Secret("value-12"), former, None, None), operations))
-        run(moving.bring(kept, moving.EntryLocation(operations, Ref(DEFAULT_SERVICE, "new"))))
+        kept, lost = run(moving.fit_to_store(moving.SourceEntry(Secret("value-12"), former, None, None), operations))
+        run(moving.write_entry_copy(kept, moving.EntryLocation(operations, Ref(DEFAULT_SERVICE, "new"))))
     assert lost == ["3 previous versions"]
     assert _values(command, "new") == [f"value-{number}" for number in range(3, 13)]
 
@@ -185,7 +185,7 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
 def test_a_leaked_value_stays_leaked(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     assert command("set", "old", stdin=b"made-up").status == 0
     with closing(Operations(VaultStore())) as operations:
-        run(leaks.note(operations, {Ref(DEFAULT_SERVICE, "old"): "a public page"}, 1_800_000_000))
+        run(leaks.record_leaks(operations, {Ref(DEFAULT_SERVICE, "old"): "a public page"}, 1_800_000_000))
     assert command("rename", "old", "new").status == 0
     found = json.loads(command("status", "--json").out)["found"]
     assert [(each["why"], each["name"]) for each in found if each["why"] == "leaked"] == [("leaked", "new")]

@@ -15,9 +15,9 @@ from factorywager.migration import adopt
 from factorywager.model import Foreign, Ref, Secret
 from factorywager.operations import Operations
 from factorywager.operations.limits import PlannedEntry, require_fit
-from factorywager.operations.rehearsal import Rehearsal
+from factorywager.operations.rehearsal import DryRunOperations
 from factorywager.rotation.driver import Facts
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.azure.store import AzureStore
@@ -80,7 +80,7 @@ def test_a_name_over_the_general_limit_is_rejected() -> None:
 
 def test_a_dry_run_knows_the_limit() -> None:
     with pytest.raises(TooLongError):
-        run(Rehearsal(SmallStore()).set(Ref("com.example.tool", "name"), Secret("made-up-value")))
+        run(DryRunOperations(SmallStore()).set(Ref("com.example.tool", "name"), Secret("made-up-value")))
 
 
 def test_a_dry_run_of_a_restore_names_what_does_not_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,7 +98,7 @@ def test_sync_predicts_and_skips_what_does_not_fit(tmp_path: Path, monkeypatch: 
     other = SmallStore()
     machine = Machine(tmp_path / "home", other)
     fill(machine.store, {"long": "made-up-value", "short": "fits"})
-    assert list(run(machine.syncs.rehearse(machine.plan()))) == ["long"]
+    assert list(run(machine.syncs.check_writable(machine.plan()))) == ["long"]
     assert held(other) == {}
     assert "cannot store long" in str(machine.apply().failed["long"])
     assert held(other) == {"short": "fits"}
@@ -115,13 +115,13 @@ def test_rotate_keeps_the_old_value_valid(tmp_path: Path, monkeypatch: pytest.Mo
 
     monkeypatch.setattr(VaultStore, "check_limits", check_length)
     with pytest.raises(TooLongError, match=r"the new value of login.*nothing was changed"):
-        run(rotations(door.make).rotate(Task(ref, "door", {})))
+        run(rotations(door.make).rotate(RotationTask(ref, "door", {})))
     assert (stored(ref), json.loads(door.path.read_text())) == (first, [first])
     assert run(rotations(door.make).journals()) == []
 
 
 def test_the_vault_checks_its_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(entries, "LONGEST_VALUE", 8)
+    monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 8)
     with pytest.raises(TooLongError):
         check_limits(VaultStore(os.environ["FACTORYWAGER_HOME"]), Ref("service", "name"), Secret("made-up-value"))
 
@@ -135,5 +135,5 @@ def test_adopt_writes_nothing_if_one_value_does_not_fit() -> None:
         for name, value in {"short": "fits", "long": "made-up-value"}.items()
     ]
     with pytest.raises(TooLongError, match=f"cannot store {SERVICE}/long"):
-        run(adopt.apply(Operations(small), adoptions, {}, remove=False))
+        run(adopt.apply_adoptions(Operations(small), adoptions, {}, remove=False))
     assert held(small) == {}

@@ -143,8 +143,8 @@ def test_powershell_is_given_printable_ascii_only() -> None:
 
 
 def test_github_masks_before_it_sets() -> None:
-    assert github.masks({"A": "50%\nb\r", "B": ""}) == "::add-mask::50%25%0Ab%0D\n"
-    text = github.variables({"A": "1\n2", "B": ""}, "delimiter-0123")
+    assert github.format_masks({"A": "50%\nb\r", "B": ""}) == "::add-mask::50%25%0Ab%0D\n"
+    text = github.format_variables({"A": "1\n2", "B": ""}, "delimiter-0123")
     assert text == "A<<delimiter-0123\n1\n2\ndelimiter-0123\nB<<delimiter-0123\n\ndelimiter-0123\n"
     with pytest.raises(ArgumentValueError, match="A: "):
-        github.variables({"A": "1\nx\n2"}, "x")
+        github.format_variables({"A": "1\nx\n2"}, "x")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.running.exports.hooks import HOOKS
-from factorywager.running.exports.kept_names import OF_ZSH, kept
+from factorywager.running.exports.kept_names import ZSH_RESERVED, select_reserved
 from factorywager.running.exports.registry import EXPORTS
 from harness.command_line import CommandLine
 
@@ -38,7 +38,7 @@ def test_a_shell_sets_every_name_that_is_not_left_out(shell: str, tmp_path: Path
     names = [name for name in ask(_ASKED[shell]).stdout.split() if re.fullmatch(r"[A-Za-z_]\w*", name, re.ASCII)]
     assert len(names) > 5
     # the last command is found by its path, and a locale must exist
-    free = [name for name in names if name not in kept(shell, names) and not name.startswith("LC_")]
+    free = [name for name in names if name not in select_reserved(shell, names) and not name.startswith("LC_")]
     script = EXPORTS[_FORM[shell]].write({**dict.fromkeys(free, _NUMBER), "AFTER": "after"})
     script = script.replace('[ -n "${ZSH_VERSION-}" ] || ', "")
     done = ask(f"{script}{'^' if shell == 'nushell' else ''}/usr/bin/env")
@@ -101,5 +101,5 @@ def test_github_gets_no_name_that_its_runner_refuses(allowed: CommandLine) -> No
 
 
 def test_every_hook_has_its_names() -> None:
-    assert {"UID", "PPID"} <= set(kept("bash", ["UID", "PPID", "GID"])) < {*OF_ZSH, "UID", "PPID"}
-    assert all(kept(shell, ["PWD"]) for shell in HOOKS if shell != "powershell")
+    assert {"UID", "PPID"} <= set(select_reserved("bash", ["UID", "PPID", "GID"])) < {*ZSH_RESERVED, "UID", "PPID"}
+    assert all(select_reserved(shell, ["PWD"]) for shell in HOOKS if shell != "powershell")

@@ -153,7 +153,7 @@ def _by_github(text: str) -> dict[str, str]:
 
 
 def test_github_keeps_the_values_of_its_file() -> None:
-    assert _by_github(github.variables(VALUES, "fw-0123")) == VALUES
+    assert _by_github(github.format_variables(VALUES, "fw-0123")) == VALUES
 
 
 def test_kubectl_would_read_nothing_after_a_long_line() -> None:

@@ -6,24 +6,24 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.running.template import Hole, TemplateError, filled, parse
+from factorywager.running.template import TemplateError, TemplateSlot, parse_template, render_template
 
 
 def test_places_are_filled_and_nothing_else_changes() -> None:
-    parts = parse("a: {{ A }}\nb: '{{fw://s/n|percent|json}}' ${A} {A} {{{{ A }}\n")
-    assert [part for part in parts if isinstance(part, Hole)] == [
-        Hole("A", (), 1, 4),
-        Hole("fw://s/n", ("percent", "json"), 2, 5),
+    parts = parse_template("a: {{ A }}\nb: '{{fw://s/n|percent|json}}' ${A} {A} {{{{ A }}\n")
+    assert [part for part in parts if isinstance(part, TemplateSlot)] == [
+        TemplateSlot("A", (), 1, 4),
+        TemplateSlot("fw://s/n", ("percent", "json"), 2, 5),
     ]
-    assert filled(parts, {"A": "{{ A }}", "fw://s/n": "@"}) == "a: {{ A }}\nb: '\"%40\"' ${A} {A} {{ A }}\n"
+    assert render_template(parts, {"A": "{{ A }}", "fw://s/n": "@"}) == "a: {{ A }}\nb: '\"%40\"' ${A} {A} {{ A }}\n"
 
 
 @pytest.mark.long
 @given(st.text(st.characters(codec="utf-8")), st.text(st.characters(codec="utf-8")))
 def test_a_text_without_places_passes_and_a_value_is_never_read(text: str, value: str) -> None:
     if "{{" not in text:
-        assert filled(parse(text), {}) == text
-        assert filled(parse(f"{{{{ A }}}}{text}"), {"A": value}) == value + text
+        assert render_template(parse_template(text), {}) == text
+        assert render_template(parse_template(f"{{{{ A }}}}{text}"), {"A": value}) == value + text
 
 
 @pytest.mark.parametrize(
@@ -39,5 +39,5 @@ def test_a_text_without_places_passes_and_a_value_is_never_read(text: str, value
 )
 def test_a_mistake_has_its_place(text: str, message: str, place: tuple[int, int]) -> None:
     with pytest.raises(TemplateError, match=message) as caught:
-        parse(text)
+        parse_template(text)
     assert (caught.value.line, caught.value.column) == place

@@ -23,10 +23,10 @@ from factorywager.testing import FakeSecretService
 from factorywager.testing.secret_service import PERSONALITIES
 from factorywager.testing.secret_service.tamper import DAMAGE, damage
 from factorywager.transports.bus.blocking import BlockingBus
-from factorywager.transports.bus.connection import NO_ANSWER, Bus, gone
+from factorywager.transports.bus.connection import NO_ANSWER, Bus, make_disconnected_error
 from factorywager.transports.bus.wire.conversation import Subscription
 from factorywager.transports.bus.wire.message import MethodCall
-from factorywager.transports.bus.wire.received import Received
+from factorywager.transports.bus.wire.received import IncomingMessage
 from harness.repeats import often
 
 from .operations import NAME, NEW, OPERATIONS, SERVICE, fill
@@ -146,10 +146,10 @@ class HostileBus(Bus):
         calls: Sequence[MethodCall],
         deadline: Deadline,
         meanwhile: Callable[[], object] | None = None,
-        arrived: list[Received | None] | None = None,
-    ) -> list[Received]:
+        arrived: list[IncomingMessage | None] | None = None,
+    ) -> list[IncomingMessage]:
         if self.closed:
-            raise gone()
+            raise make_disconnected_error()
         data, exchange = self.router.send(calls)
         self._send(data)
         if meanwhile is not None:
@@ -161,7 +161,7 @@ class HostileBus(Bus):
             raise deadline.error(NO_ANSWER)
         return exchange.result()
 
-    def hear(self, subscription: Subscription, deadline: Deadline) -> Received:
+    def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         if not subscription.ready:
             raise deadline.error(NO_ANSWER)
         return subscription.take()

@@ -14,7 +14,16 @@ from factorywager.model import Ref
 from factorywager.stores.secret_service import messages as api
 from factorywager.stores.secret_service import states
 from factorywager.stores.secret_service.prompts import DaemonPrompts
-from factorywager.stores.secret_service.states import LINKS, PROMPTS, RETRIES, Answer, Dialog, Event, Failure, State
+from factorywager.stores.secret_service.states import (
+    CONNECTION_TRANSITIONS,
+    PROMPT_TRANSITIONS,
+    RETRIES,
+    ConnectionEvent,
+    ConnectionState,
+    FailureKind,
+    PromptEvent,
+    PromptState,
+)
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Terms
 from factorywager.testing import FakeSecretService, Fault, User
@@ -34,7 +43,7 @@ class Walk:
     def __init__(self, fake: FakeSecretService, store: SecretServiceStore) -> None:
         self.fake = fake
         self.store = store
-        self.rows: list[tuple[State, Event]] = []
+        self.rows: list[tuple[ConnectionState, ConnectionEvent]] = []
 
     def get(self, seconds: float = AMPLE) -> None:
         value = blocking.run(self.store.get(REF, Terms(Deadline(seconds), interactive=True)))
@@ -46,7 +55,7 @@ class Walk:
 
     @property
     def link(self):
-        link = self.store._links._blocking
+        link = self.store._connections._blocking
         assert link is not None
         return link
 
@@ -55,14 +64,14 @@ class Walk:
 def walk(fake: FakeSecretService, monkeypatch: pytest.MonkeyPatch) -> Iterator[Walk]:
     store = SecretServiceStore()
     walk = Walk(fake, store)
-    on = states.Life.on
+    on = states.ConnectionLifecycle.transition
 
-    def noting(life: states.Life, event: Event) -> None:
+    def noting(life: states.ConnectionLifecycle, event: ConnectionEvent) -> None:
         if life.state != "lost":
             walk.rows.append((life.state, event))
         on(life, event)
 
-    monkeypatch.setattr(states.Life, "on", noting)
+    monkeypatch.setattr(states.ConnectionLifecycle, "transition", noting)
     yield walk
     store.close()
 
@@ -132,7 +141,7 @@ def closing(walk: Walk) -> None:
     walk.store.close()
 
 
-ROUTES: dict[Callable[[Walk], None], tuple[State, Event]] = {
+ROUTES: dict[Callable[[Walk], None], tuple[ConnectionState, ConnectionEvent]] = {
     no_bus: ("absent", "failed"),
     no_greeting: ("connected", "failed"),
     no_session: ("greeted", "failed"),
@@ -155,11 +164,11 @@ def test_each_row_of_a_link(walk: Walk, route: Callable[[Walk], None]) -> None:
     walk.fake.disarm()
     walk.get()
     assert [row for row in walk.rows if row in THE_WAY_UP][-3:] == THE_WAY_UP
-    assert walk.link.life.state == "usable"
+    assert walk.link.lifecycle.state == "usable"
 
 
 def test_the_routes_are_the_whole_table(daemon: str) -> None:
-    rows = {(state, event) for state, row in LINKS.items() for event in row}
+    rows = {(state, event) for state, row in CONNECTION_TRANSITIONS.items() for event in row}
     assert rows == {*ROUTES.values(), *THE_WAY_UP}
 
 
@@ -178,7 +187,7 @@ def test_no_session_is_opened_before_the_greeting_is_answered(walk: Walk) -> Non
     [("session lost", Fault.STALE_SESSION), ("connection ended", Fault.DISCONNECTS)],
     ids=str,
 )
-def test_a_verb_begins_anew_as_often_as_the_table_says(walk: Walk, failure: Failure, fault: Fault) -> None:
+def test_a_verb_begins_anew_as_often_as_the_table_says(walk: Walk, failure: FailureKind, fault: Fault) -> None:
     again = RETRIES[failure].again
     assert again is not None
     walk.get()
@@ -216,14 +225,14 @@ def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeyp
 
 
 def test_each_row_of_a_prompt(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> None:
-    rows: list[tuple[Dialog, Answer]] = []
-    on = DaemonPrompts._on
+    rows: list[tuple[PromptState, PromptEvent]] = []
+    on = DaemonPrompts._transition
 
-    def noting(prompts: DaemonPrompts, answer: Answer) -> None:
+    def noting(prompts: DaemonPrompts, answer: PromptEvent) -> None:
         rows.append((prompts._dialog, answer))
         on(prompts, answer)
 
-    monkeypatch.setattr(DaemonPrompts, "_on", noting)
+    monkeypatch.setattr(DaemonPrompts, "_transition", noting)
     fake = walk.fake
     walk.get()
 
@@ -248,6 +257,6 @@ def test_each_row_of_a_prompt(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> No
     walk.store._prompts._dismissed_at = time.monotonic() - states.COOL_DOWN
     ends(User.AGREES, None)
     assert rows[-3] == ("cooling", "cooled")
-    covered = {(dialog, answer) for dialog, row in PROMPTS.items() for answer in row}
+    covered = {(dialog, answer) for dialog, row in PROMPT_TRANSITIONS.items() for answer in row}
     # The daemon that is replaced while it prompts: tests/daemons/test_locked.py, with a real one.
     assert set(rows) == covered - {("shown", "daemon replaced")}

@@ -26,21 +26,21 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline
 from factorywager.transports.files import exchange
-from factorywager.transports.files.descriptor import PLAIN, Failures, reason
+from factorywager.transports.files.descriptor import PLAIN, FileErrors, describe_skip_reason
 from factorywager.transports.files.exchange import FileDraft
 from factorywager.transports.files.private import (
     check_private,
+    create_atomically,
     create_private,
-    create_whole,
     make_directory,
     read_private,
     remove,
 )
-from factorywager.transports.files.reading import FileKind, open_found, read_found, read_named
-from factorywager.transports.files.writing import write_over
+from factorywager.transports.files.reading import FileKind, open_no_follow, read_regular_file, read_user_file
+from factorywager.transports.files.writing import write_atomically
 from harness.forks import fork, status_of
 
-KIND = FileKind("a file of the test", 1000, Failures("vault", {NotFoundError: "a hint"}), "name a file")
+KIND = FileKind("a file of the test", 1000, FileErrors("vault", {NotFoundError: "a hint"}), "name a file")
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a disk, or become another user")
 
@@ -63,26 +63,26 @@ MEANINGS = {
 @pytest.mark.parametrize(("number", "meaning"), MEANINGS.items(), ids=[errno.errorcode[number] for number in MEANINGS])
 def test_a_number_has_one_meaning(number: int, meaning: type[StoreError]) -> None:
     for act in ("read", "write to", "replace", "use"):
-        error = PLAIN.of(OSError(number, os.strerror(number)), "/some/file", act)  # type: ignore[arg-type]
+        error = PLAIN.translate(OSError(number, os.strerror(number)), "/some/file", act)  # type: ignore[arg-type]
         assert type(error) is meaning
         assert "/some/file" in error.message
         assert (error.native == number) == (meaning is PlatformError)
 
 
 def test_a_room_adds_its_store_and_its_hint() -> None:
-    error = KIND.failures.of(FileNotFoundError(errno.ENOENT, ""), "f", "read")
+    error = KIND.failures.translate(FileNotFoundError(errno.ENOENT, ""), "f", "read")
     assert (error.store, error.hint, type(error)) == ("vault", "a hint", NotFoundError)
 
 
 def test_a_link_or_a_loop_of_links_is_refused() -> None:
     loop = OSError(errno.ELOOP, "x")
-    assert type(PLAIN.of(loop, "f", "use", follows=False)) is AccessDeniedError
-    assert "too many levels of symbolic links" in PLAIN.of(loop, "f", "read").message
+    assert type(PLAIN.translate(loop, "f", "use", follows=False)) is AccessDeniedError
+    assert "too many levels of symbolic links" in PLAIN.translate(loop, "f", "read").message
 
 
 def test_a_path_through_a_file_is_missing_or_wrong() -> None:
-    assert type(PLAIN.of(OSError(errno.ENOTDIR, "x"), "f", "read")) is NotFoundError
-    assert type(PLAIN.of(OSError(errno.ENOTDIR, "x"), "f", "use")) is PlatformError
+    assert type(PLAIN.translate(OSError(errno.ENOTDIR, "x"), "f", "read")) is NotFoundError
+    assert type(PLAIN.translate(OSError(errno.ENOTDIR, "x"), "f", "use")) is PlatformError
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_a_path_through_a_file_is_missing_or_wrong() -> None:
     ],
 )
 def test_why_a_search_leaves_a_file_out(number: int, clause: str) -> None:
-    assert reason(OSError(number, os.strerror(number))) == clause
+    assert describe_skip_reason(OSError(number, os.strerror(number))) == clause
 
 
 # --- reading ------------------------------------------------------------------------------------
@@ -105,30 +105,30 @@ def test_why_a_search_leaves_a_file_out(number: int, clause: str) -> None:
 def test_a_file_that_the_user_named(tmp_path: Path) -> None:
     path = tmp_path / "file"
     path.write_bytes(b"\x1a\r\nx" * 250)
-    assert read_named(str(path), KIND, Deadline(5)) == (path.read_bytes(), True)
+    assert read_user_file(str(path), KIND, Deadline(5)) == (path.read_bytes(), True)
     (tmp_path / "link").symlink_to(path)
-    assert read_named(str(tmp_path / "link"), KIND, Deadline(5)).raw == path.read_bytes()
-    assert "x" not in repr(read_named(str(path), KIND, Deadline(5))), "a value in a traceback"
+    assert read_user_file(str(tmp_path / "link"), KIND, Deadline(5)).raw == path.read_bytes()
+    assert "x" not in repr(read_user_file(str(path), KIND, Deadline(5))), "a value in a traceback"
     path.write_bytes(b"x" * 1001)
     with pytest.raises(TooLongError, match="the limit for a file of the test is 1,000 bytes"):
-        read_named(str(path), KIND, Deadline(5))
+        read_user_file(str(path), KIND, Deadline(5))
 
 
 def test_what_the_user_named_and_is_not_a_file(tmp_path: Path) -> None:
     with pytest.raises(ArgumentValueError, match="a directory") as caught:
-        read_named(str(tmp_path), KIND, Deadline(5))
+        read_user_file(str(tmp_path), KIND, Deadline(5))
     assert caught.value.hint == "name a file"
     with pytest.raises(ArgumentValueError, match="not a regular file"):
-        read_named("/dev/null", KIND, Deadline(5))
+        read_user_file("/dev/null", KIND, Deadline(5))
     with pytest.raises(NotFoundError):
-        read_named(str(tmp_path / "none"), KIND, Deadline(5))
+        read_user_file(str(tmp_path / "none"), KIND, Deadline(5))
     (tmp_path / "round").symlink_to("round")
     with pytest.raises(PlatformError, match="too many levels of symbolic links"):
-        read_named(str(tmp_path / "round"), KIND, Deadline(5))
+        read_user_file(str(tmp_path / "round"), KIND, Deadline(5))
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(str(tmp_path / "socket"))
         with pytest.raises(PlatformError, match="a socket"):
-            read_named(str(tmp_path / "socket"), KIND, Deadline(5))
+            read_user_file(str(tmp_path / "socket"), KIND, Deadline(5))
 
 
 def test_a_pipe_whose_writer_never_ends(tmp_path: Path) -> None:
@@ -138,22 +138,22 @@ def test_a_pipe_whose_writer_never_ends(tmp_path: Path) -> None:
     try:
         os.write(holder, b"some")
         with pytest.raises(DeadlineError, match="could not finish reading"):
-            read_named(str(path), KIND, Deadline(0.2))
+            read_user_file(str(path), KIND, Deadline(0.2))
     finally:
         os.close(holder)
 
 
 def test_a_search_waits_for_no_pipe_and_follows_no_link(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
-    os.close(open_found(tmp_path / "pipe"))
+    os.close(open_no_follow(tmp_path / "pipe"))
     with pytest.raises(OSError, match="not a regular file"):
-        read_found(tmp_path / "pipe", 100)
+        read_regular_file(tmp_path / "pipe", 100)
     (tmp_path / "file").write_bytes(b"x" * 100)
-    assert read_found(tmp_path / "file", 60) == b"x" * 60
+    assert read_regular_file(tmp_path / "file", 60) == b"x" * 60
     (tmp_path / "link").symlink_to("file")
     with pytest.raises(OSError, match="link") as caught:
-        read_found(tmp_path / "link", 100)
-    assert reason(caught.value) == "a symbolic link"
+        read_regular_file(tmp_path / "link", 100)
+    assert describe_skip_reason(caught.value) == "a symbolic link"
 
 
 # --- private files ------------------------------------------------------------------------------
@@ -180,13 +180,13 @@ def test_a_private_file_is_private_from_the_first_moment(tmp_path: Path) -> None
     before = os.umask(0)
     try:
         create_private(str(tmp_path / "key"), b"key")
-        assert create_whole(str(tmp_path / "whole"), b"key")
+        assert create_atomically(str(tmp_path / "whole"), b"key")
     finally:
         os.umask(before)
     for name in ("key", "whole"):
         assert (tmp_path / name).stat().st_mode & 0o777 == 0o600
         check_private(str(tmp_path / name))
-    assert not create_whole(str(tmp_path / "whole"), b"another")
+    assert not create_atomically(str(tmp_path / "whole"), b"another")
     assert (tmp_path / "whole").read_bytes() == b"key"
     with pytest.raises(FileExistsError):
         create_private(str(tmp_path / "key"), b"another")
@@ -222,9 +222,9 @@ def test_what_cannot_be_removed_is_an_error(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "write",
     [
-        lambda path: write_over(path, b"made-up", 0o600),
+        lambda path: write_atomically(path, b"made-up", 0o600),
         lambda path: create_private(path, b"made-up"),
-        lambda path: create_whole(path, b"made-up"),
+        lambda path: create_atomically(path, b"made-up"),
         lambda path: FileDraft(path, f"{path}.draft", KIND).write(b"made-up", 0o600),
     ],
     ids=["write_over", "create_private", "create_whole", "draft"],
@@ -253,7 +253,7 @@ def test_a_disk_that_becomes_read_only_when_it_fails(tmp_path: Path, monkeypatch
 
     monkeypatch.setattr(os, "fsync", fail(errno.EIO))
     monkeypatch.setattr(os, "unlink", fail(errno.EROFS))
-    for write in (create_private, create_whole):
+    for write in (create_private, create_atomically):
         with pytest.raises(PlatformError, match="input/output error"):
             write(str(tmp_path / write.__name__), b"key")
 
@@ -275,15 +275,15 @@ def test_a_file_system_without_links_attributes_and_exchange(tmp_path: Path, mon
     draft = FileDraft(str(tmp_path / "file"), str(tmp_path / "draft"), KIND)
     draft.write(b"old", 0o640)
     draft.place()
-    assert create_whole(str(tmp_path / "key"), b"key")
-    assert not create_whole(str(tmp_path / "key"), b"another")
+    assert create_atomically(str(tmp_path / "key"), b"key")
+    assert not create_atomically(str(tmp_path / "key"), b"another")
     draft.write(b"new")
     draft.swap(b"old")
     monkeypatch.setattr(exchange, "_rename", lambda *names: False)
     draft.write(b"newer")
     draft.swap(b"new")
-    assert create_whole(str(tmp_path / "more"), b"more")
-    assert not create_whole(str(tmp_path / "more"), b"another")
+    assert create_atomically(str(tmp_path / "more"), b"more")
+    assert not create_atomically(str(tmp_path / "more"), b"another")
     found = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
     assert found == {"file": b"newer", "key": b"key", "more": b"more"}
 
@@ -321,9 +321,9 @@ def test_a_full_disk_leaves_the_old_file_and_nothing_else(disk: Path) -> None:
     with pytest.raises(StorageFullError):
         create_private(str(disk / "key"), data)
     with pytest.raises(StorageFullError):
-        create_whole(str(disk / "whole"), data)
+        create_atomically(str(disk / "whole"), data)
     with pytest.raises(StorageFullError):
-        write_over(str(disk / "old"), data, 0o600)
+        write_atomically(str(disk / "old"), data, 0o600)
     assert sorted(os.listdir(disk)) == ["filler", "old"]
     assert (disk / "old").read_bytes() == b"old"
 
@@ -335,7 +335,7 @@ def test_a_disk_that_is_read_only(disk: Path) -> None:
     for write in (
         lambda: FileDraft(str(disk / "old"), str(disk / "draft"), KIND).write(b"new"),
         lambda: create_private(str(disk / "key"), b"x"),
-        lambda: write_over(str(disk / "old"), b"new", 0o600),
+        lambda: write_atomically(str(disk / "old"), b"new", 0o600),
     ):
         with pytest.raises(AccessDeniedError, match="read-only file system"):
             write()
@@ -365,7 +365,7 @@ def test_a_directory_of_another_user(tmp_path: Path) -> None:
         with pytest.raises(AccessDeniedError, match="permission denied: cannot replace"):
             FileDraft(str(place / "old"), str(place / "draft"), KIND).write(b"new")
         with pytest.raises(AccessDeniedError, match="permission denied: cannot write"):
-            write_over(str(place / "old"), b"new", 0o600)
+            write_atomically(str(place / "old"), b"new", 0o600)
         with pytest.raises(AccessDeniedError, match=r"owned by .*user 0"):
             read_private(str(place / "old"), memoryview(bytearray(3)))
 

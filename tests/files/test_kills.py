@@ -12,9 +12,9 @@ import pytest
 
 import factorywager.transports.files as room
 from factorywager.transports.files.exchange import FileDraft
-from factorywager.transports.files.private import create_whole
+from factorywager.transports.files.private import create_atomically
 from factorywager.transports.files.reading import FileKind
-from factorywager.transports.files.writing import write_over
+from factorywager.transports.files.writing import write_atomically
 from harness.forks import die_at_line, fork, status_of
 
 KIND = FileKind("a file of the test", 1000)
@@ -63,7 +63,7 @@ def test_an_exchange(tmp_path: Path, there: bool) -> None:
         seen.add(found)
         if there or found is not None or not Path(draft.at).exists():
             # a draft that was killed while it was written is neither version: the file under its name decides
-            draft.settle(b"old".__eq__, b"new".__eq__)
+            draft.recover(b"old".__eq__, b"new".__eq__)
         draft.remove()
         assert set(os.listdir(tmp_path)) <= {"file"}
         assert (path.read_bytes() if path.exists() else None) == found
@@ -84,7 +84,7 @@ def test_a_file_written_over(tmp_path: Path) -> None:
         seen.add(path.read_bytes())
         path.write_bytes(b"old")
 
-    killed_at_every_line(lambda: write_over(str(path), b"new", 0o755), look)
+    killed_at_every_line(lambda: write_atomically(str(path), b"new", 0o755), look)
     assert seen == {b"old", b"new"}
 
 
@@ -97,7 +97,7 @@ def test_a_file_that_others_look_for_appears_whole(tmp_path: Path) -> None:
         seen.add(path.read_bytes() if path.exists() else None)
         path.unlink(missing_ok=True)
 
-    killed_at_every_line(lambda: create_whole(str(path), b"x" * 32), look)
+    killed_at_every_line(lambda: create_atomically(str(path), b"x" * 32), look)
     assert seen == {None, b"x" * 32}
 
 
@@ -105,6 +105,6 @@ def test_what_another_program_wrote_during_the_exchange_comes_back(tmp_path: Pat
     path, draft = tmp_path / "file", FileDraft(str(tmp_path / "file"), str(tmp_path / "draft"), KIND)
     path.write_bytes(b"new")  # as the exchange left it when its process was killed
     Path(draft.at).write_bytes(b"theirs")
-    draft.settle(b"old".__eq__, b"new".__eq__)
+    draft.recover(b"old".__eq__, b"new".__eq__)
     assert path.read_bytes() == b"theirs"
     assert os.listdir(tmp_path) == ["file"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.transports.files.descriptor import written
+from factorywager.transports.files.descriptor import find_value_span
 from harness.command_line import CommandLine
 
 MARK = b"\xef\xbb\xbf"
@@ -27,7 +27,7 @@ MARK = b"\xef\xbb\xbf"
     ],
 )
 def test_one_line_end_and_the_mark_are_no_part_of_it(text: bytes, value: bytes) -> None:
-    begin, end = written(bytearray(text) + b"behind", len(text))
+    begin, end = find_value_span(bytearray(text) + b"behind", len(text))
     assert text[begin:end] == value
 
 

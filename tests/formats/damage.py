@@ -6,7 +6,7 @@ import random
 from collections.abc import Callable
 
 from factorywager.errors import AuthenticationError, CorruptError, TooLongError
-from factorywager.formats.found import Found
+from factorywager.formats.found import FoundValue
 
 # what means something in one format or another
 PIECES = (
@@ -53,7 +53,7 @@ def mutated(raw: bytes, chance: random.Random, pieces: tuple[bytes, ...] = PIECE
     return raw
 
 
-def check(read: Callable[[bytes, str], list[Found]], raw: bytes) -> bool:
+def check(read: Callable[[bytes, str], list[FoundValue]], raw: bytes) -> bool:
     """Read what may be damaged; whether there was a result.
 
     Args:

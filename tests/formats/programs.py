@@ -13,7 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from factorywager.formats.document import joined
+from factorywager.formats.document import join_key_path
 from harness.parts import node_home, require
 
 from .postgres_double import PostgresDouble
@@ -110,7 +110,7 @@ def _kubectl_secret(place: Place, raw: bytes) -> dict[str, str]:
     assert "does not have a pod template" in done.stderr, done.stderr  # it would refuse what is no base64 before
     shown = json.loads(place.run(kubectl, "label", "--local", "-f", file, "a=b", "-o", "json"))
     data, plain = shown["data"], shown["stringData"]
-    found = {joined(("data", name)): b64decode(data[name]).decode() for name in ("password", "tls.key")}
+    found = {join_key_path(("data", name)): b64decode(data[name]).decode() for name in ("password", "tls.key")}
     return found | {"stringData.token": plain["token"]}
 
 

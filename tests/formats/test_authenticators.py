@@ -14,12 +14,12 @@ from urllib.parse import quote
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue
 from factorywager.formats.one_time import OneTimeCodes
-from factorywager.formats.recognition import recognized
+from factorywager.formats.recognition import detect_format
 from factorywager.formats.registry import by_name
-from factorywager.matching.members import members
+from factorywager.matching.members import parse_members
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -67,8 +67,8 @@ def _encode(export: object) -> bytes:
     return (export if isinstance(export, str) else json.dumps(export)).encode()
 
 
-def _read(raw: bytes, file: str) -> list[Found]:
-    return recognized(raw, file).read(raw, file, {})
+def _read(raw: bytes, file: str) -> list[FoundValue]:
+    return detect_format(raw, file).read(raw, file, {})
 
 
 @pytest.mark.external
@@ -78,7 +78,7 @@ def test_an_export_gives_oathtool_s_code(file: str) -> None:
     argv = [*require("oathtool"), "--totp=sha256", "-d8", f"-s{period}", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
     for mark in (b"", b"\xef\xbb\xbf"):
-        (found,) = [each for each in _read(mark + _encode(EXPORTS[file]), file) if judged(each).suspicion]
+        (found,) = [each for each in _read(mark + _encode(EXPORTS[file]), file) if judge_found_value(each).suspicion]
         assert found.key.startswith("Shop.")
         assert OneTimeCodes.read(found.value).at(1_700_000_000) == code
 
@@ -105,7 +105,7 @@ def test_migrate_names_accounts_and_reports_those_without_codes(command: Command
 
 def test_a_list_in_utf_16_with_a_trashed_account() -> None:
     text = f"{URL}&codeDisplay={quote(json.dumps({'trashed': True}))}\n{URL}\n"
-    stays = {found.key: judged(found).why_not for found in _read(text.encode("utf-16"), "codes.txt")}
+    stays = {found.key: judge_found_value(found).why_not for found in _read(text.encode("utf-16"), "codes.txt")}
     assert stays == {"trash.Shop.otp": "in the trash", "Shop.otp": ""}
 
 
@@ -143,6 +143,6 @@ def test_damaged_exports() -> None:
 
 
 def test_a_stored_export_is_still_searched_for_as_it_is_written() -> None:
-    whole = members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
+    whole = parse_members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
     assert whole is not None
     assert SEED in [found.value for found in whole.founds if found.places]

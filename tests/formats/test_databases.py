@@ -87,7 +87,7 @@ def test_what_a_client_ignores_or_misreads_is_refused(name: str, text: str, line
 
 
 def test_files_of_other_names_are_recognized() -> None:
-    from factorywager.formats.recognition import recognized
+    from factorywager.formats.recognition import detect_format
 
     raw = (Path(__file__).with_name("samples") / "pgpass-1").read_bytes()
-    assert recognized(raw, "passwords").name == "pgpass"
+    assert detect_format(raw, "passwords").name == "pgpass"

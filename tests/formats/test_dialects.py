@@ -12,7 +12,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from factorywager.errors import CorruptError
-from factorywager.formats.found import Found, rewritten
+from factorywager.formats.found import FoundValue, rewrite_values
 from factorywager.formats.registry import by_name
 from harness.parts import require
 from harness.repeats import often
@@ -41,7 +41,7 @@ _LINES = st.builds(
 )
 
 
-def found_in(text: str) -> Found | None:
+def found_in(text: str) -> FoundValue | None:
     """The one variable of the text, if it has just one."""
     try:
         founds = by_name("dotenv").read(text.encode(), ".env", {})
@@ -78,7 +78,7 @@ def test_a_value_of_several_lines_in_backticks_is_what_node_reads(value: str, en
         "only Node, Bun and npm's dotenv accept backtick quotes; python-dotenv and docker compose "
         "cannot read this value",
     )
-    after = rewritten(text.encode(), [(founds["KEY"], "fw://a/b")])
+    after = rewrite_values(text.encode(), [(founds["KEY"], "fw://a/b")])
     assert by_name("dotenv").read_values(after, ".env", {}) == {"A": "1", "KEY": "fw://a/b", "DB_PASSWORD": "x"}
 
 

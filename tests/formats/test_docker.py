@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import pytest
 
-from factorywager.formats.found import rewritten
+from factorywager.formats.found import rewrite_values
 from factorywager.formats.registry import by_name
 from harness.parts import require
 from harness.web_server import Authority, WebServer
@@ -104,7 +104,7 @@ def test_the_password_is_what_docker_sends(docker: Docker, auth: str, password: 
     assert found[key].value == password
     assert found["plugins.x.auth"].value == auth  # a plugin's own
     for text in (REFERENCE, ""):
-        after = rewritten(raw, [(found[key], text)])
+        after = rewrite_values(raw, [(found[key], text)])
         assert docker.account(after) == sent(text)
 
 

@@ -6,17 +6,21 @@ import io
 import json
 import zipfile
 
-from factorywager.formats.classification import judged
-from factorywager.formats.recognition import recognized
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.recognition import detect_format
 
 SEED = "JBSWY3DPEHPK3PXP"
 
 
 def _sort_values(raw: bytes, file: str) -> tuple[dict[str, str], dict[str, str]]:
     """The secrets that `migrate` takes, and the reasons for the values that it cannot take."""
-    founds = recognized(raw, file).read(raw, file, {})
-    taken = {found.key: found.value for found in founds if judged(found).suspicion and not judged(found).stays}
-    return taken, {found.key: judged(found).why_not for found in founds if judged(found).stays}
+    founds = detect_format(raw, file).read(raw, file, {})
+    taken = {
+        found.key: found.value
+        for found in founds
+        if judge_found_value(found).suspicion and not judge_found_value(found).stays
+    }
+    return taken, {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
 
 
 def test_bitwarden() -> None:

@@ -9,14 +9,14 @@ import tomllib
 import pytest
 import yaml
 
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found, rewritten
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue, rewrite_values
 from factorywager.formats.registry import by_name
 
 AUTH = base64.b64encode(b"me:made-up").decode()
 
 
-def _read(form: str, text: str, **environment: str) -> dict[str, Found]:
+def _read(form: str, text: str, **environment: str) -> dict[str, FoundValue]:
     return {found.key: found for found in by_name(form).read(text.encode(), "any", environment)}
 
 
@@ -46,7 +46,7 @@ def _read(form: str, text: str, **environment: str) -> dict[str, Found]:
     ],
 )
 def test_what_the_tool_keeps_as_a_secret_is_one_whatever_it_is(form: str, text: str, secrets: list[str]) -> None:
-    judgements = [found.key for found in _read(form, text).values() if judged(found).suspicion]
+    judgements = [found.key for found in _read(form, text).values() if judge_found_value(found).suspicion]
     assert judgements == secrets
 
 
@@ -58,7 +58,7 @@ def test_what_the_tool_keeps_as_a_secret_is_one_whatever_it_is(form: str, text: 
     ],
 )
 def test_the_name_shows_a_secret(text: str, secrets: list[str]) -> None:
-    assert [found.value for found in _read("yaml", text).values() if judged(found).suspicion] == secrets
+    assert [found.value for found in _read("yaml", text).values() if judge_found_value(found).suspicion] == secrets
 
 
 COMPOSE = """\
@@ -75,8 +75,10 @@ services:
 
 def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
     founds = _read("yaml", COMPOSE)
-    assert {found.value for found in founds.values() if judged(found).suspicion} == {"made-up", "a=b"}
-    changed = rewritten(COMPOSE.encode(), [(one, "fw://s/n") for one in founds.values() if judged(one).suspicion])
+    assert {found.value for found in founds.values() if judge_found_value(found).suspicion} == {"made-up", "a=b"}
+    changed = rewrite_values(
+        COMPOSE.encode(), [(one, "fw://s/n") for one in founds.values() if judge_found_value(one).suspicion]
+    )
     assert yaml.safe_load(changed)["services"]["web"] == {
         "environment": ["DB_PASSWORD=fw://s/n", "LOG=debug", "API_TOKEN=fw://s/n"],
         "secrets": ["db_password"],
@@ -86,11 +88,15 @@ def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
 def test_the_same_in_json_and_toml() -> None:
     text = json.dumps({"Env": ["DB_PASSWORD=made-up", "LOG=debug", "bWFkZS11cA=="]})
     founds = _read("json", text)
-    changed = rewritten(text.encode(), [(one, 'x"y') for one in founds.values() if judged(one).suspicion])
+    changed = rewrite_values(
+        text.encode(), [(one, 'x"y') for one in founds.values() if judge_found_value(one).suspicion]
+    )
     assert json.loads(changed) == {"Env": ['DB_PASSWORD=x"y', "LOG=debug", "bWFkZS11cA=="]}
     text = 'env = ["DB_PASSWORD=made-up", "LOG=debug"]\n'
     founds = _read("toml", text)
-    changed = rewritten(text.encode(), [(one, 'x"y') for one in founds.values() if judged(one).suspicion])
+    changed = rewrite_values(
+        text.encode(), [(one, 'x"y') for one in founds.values() if judge_found_value(one).suspicion]
+    )
     assert tomllib.loads(changed.decode()) == {"env": ['DB_PASSWORD=x"y', "LOG=debug"]}
 
 
@@ -107,7 +113,7 @@ def test_the_same_in_json_and_toml() -> None:
     ],
 )
 def test_a_name_in_the_next_member_is_read(form: str, text: str) -> None:
-    assert [found.value for found in _read(form, text).values() if judged(found).suspicion] == ["made-up"]
+    assert [found.value for found in _read(form, text).values() if judge_found_value(found).suspicion] == ["made-up"]
 
 
 @pytest.mark.parametrize(
@@ -124,15 +130,15 @@ def test_a_tag_of_yaml_is_an_instruction(text: str) -> None:
     founds = _read("yaml", text).values()
     assert founds
     for found in founds:
-        assert judged(found).stays
-        assert judged(found).suspicion is None
+        assert judge_found_value(found).stays
+        assert judge_found_value(found).suspicion is None
 
 
 def test_a_value_that_comes_from_the_environment_stays() -> None:
     founds = _read(
         "dotenv", "A_TOKEN=${OUTER}\nB_TOKEN=x${A_TOKEN}\nC_TOKEN=${OUTER:-d}\nD_TOKEN=${D_TOKEN}\n", OUTER="o"
     )
-    assert [key for key, found in founds.items() if judged(found).stays] == ["A_TOKEN", "C_TOKEN", "D_TOKEN"]
+    assert [key for key, found in founds.items() if judge_found_value(found).stays] == ["A_TOKEN", "C_TOKEN", "D_TOKEN"]
     founds = _read("npmrc", "//r/:_authToken=${NPM_TOKEN}\n//s/:_authToken=a\\${NPM_TOKEN}\n", NPM_TOKEN="made-up")
     assert founds['"//r/:_authToken"'].origin is not None
     assert founds['"//s/:_authToken"'].origin is None
@@ -140,8 +146,8 @@ def test_a_value_that_comes_from_the_environment_stays() -> None:
 
 def test_a_secret_that_stands_in_a_default_is_one_and_stays() -> None:
     (found,) = _read("dotenv", "DB_PASSWORD=${OTHER:-made-up}\n").values()
-    assert judged(found).stays
-    assert judged(found).suspicion is not None
+    assert judge_found_value(found).stays
+    assert judge_found_value(found).suspicion is not None
 
 
 MANIFESTS = """\
@@ -168,13 +174,23 @@ spec: {data: [{secretKey: password, remoteRef: {key: prod/db}}]}
 
 def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
     founds = {found.key: found for found in by_name("yaml").read(MANIFESTS.encode(), "all.yaml", {})}
-    taken = {key: found.value for key, found in founds.items() if judged(found).suspicion and not judged(found).stays}
+    taken = {
+        key: found.value
+        for key, found in founds.items()
+        if judge_found_value(found).suspicion and not judge_found_value(found).stays
+    }
     assert taken == {"[0].data.password": "hunter2", "[1].items[1].data.password": "aHVudGVyMg=="}
-    stays = {key for key, found in founds.items() if judged(found).stays and not key.endswith(("kind", "apiVersion"))}
+    stays = {
+        key
+        for key, found in founds.items()
+        if judge_found_value(found).stays and not key.endswith(("kind", "apiVersion"))
+    }
     assert stays == {
         "[0].data.bytes",
         "[0].data.refused",
         '[1].items[0].data.".dockerconfigjson"',
         "[2].spec.encryptedData.password",
     }
-    assert all(judged(founds[f"[{number}].{each}"]).stays for number in range(4) for each in ("kind", "apiVersion"))
+    assert all(
+        judge_found_value(founds[f"[{number}].{each}"]).stays for number in range(4) for each in ("kind", "apiVersion")
+    )

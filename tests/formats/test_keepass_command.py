@@ -11,7 +11,7 @@ from factorywager.errors import AuthenticationError, DeadlineError, InteractionN
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
-from factorywager.project.unlocking import unlocked
+from factorywager.project.unlocking import read_keepass
 from harness.command_line import CommandLine
 
 from . import kdbx
@@ -66,4 +66,4 @@ def test_what_unpacks_to_gigabytes_is_refused() -> None:
     raw = kdbx.Seal(kdbx.database()).of_packed(_bomb())
     assert len(raw) < 4 << 20
     with pytest.raises(TooLongError, match=r"bomb\.kdbx: .* too much memory"):
-        run(unlocked(raw, "bomb.kdbx", Secret(kdbx.PASSWORD), Deadline(60)))
+        run(read_keepass(raw, "bomb.kdbx", Secret(kdbx.PASSWORD), Deadline(60)))

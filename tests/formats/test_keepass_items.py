@@ -13,8 +13,8 @@ from uuid import UUID
 import pytest
 
 from factorywager.formats import keepass
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue
 from factorywager.formats.one_time import OneTimeCodes
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -91,25 +91,25 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def founds(database: Path) -> dict[str, Found]:
+def founds(database: Path) -> dict[str, FoundValue]:
     return {found.key: found for found in keepass.unlock(database.read_bytes(), database.name, "pw")}
 
 
 @pytest.mark.parametrize("title", RESOLVED)
-def test_a_password_is_what_keepassxc_shows(title: str, database: Path, founds: dict[str, Found]) -> None:
+def test_a_password_is_what_keepassxc_shows(title: str, database: Path, founds: dict[str, FoundValue]) -> None:
     found = founds[f"{title}.Password"]
     assert (found.value + "\n", found.origin) == (_run_cli("show", "-q", "-a", "Password", database, title), None)
 
 
 @pytest.mark.parametrize("title", UNRESOLVED)
-def test_a_password_without_a_fixed_value_is_skipped(title: str, founds: dict[str, Found]) -> None:
-    judgement = judged(founds[f"{title}.Password"])
+def test_a_password_without_a_fixed_value_is_skipped(title: str, founds: dict[str, FoundValue]) -> None:
+    judgement = judge_found_value(founds[f"{title}.Password"])
     assert judgement.stays
     assert UNRESOLVED[title][1] in judgement.why_not
 
 
 @pytest.mark.parametrize("title", SEEDS)
-def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, founds: dict[str, Found]) -> None:
+def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, founds: dict[str, FoundValue]) -> None:
     codes = OneTimeCodes.read((founds.get(f"{title}.otp") or founds[f'{title}."TOTP Seed"']).value)
     before = time.time()
     shown = _run_cli("show", "-q", "--totp", database, title).strip()
@@ -117,7 +117,7 @@ def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, founds: dict[
 
 
 @pytest.mark.parametrize("suffix", NATIVE)
-def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, founds: dict[str, Found]) -> None:
+def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, founds: dict[str, FoundValue]) -> None:
     argv = [*require("oathtool"), "--totp=sha256", "-d8", "-s60", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
     assert OneTimeCodes.read(founds[f"native{suffix}.TimeOtp-Secret{suffix}"].value).at(1_700_000_000) == code

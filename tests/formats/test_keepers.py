@@ -14,8 +14,8 @@ import pytest
 
 from factorywager.errors import AuthenticationError, CorruptError, TooLongError
 from factorywager.formats import keepass, onepassword
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue
 from harness.repeats import often
 
 from . import kdbx
@@ -24,11 +24,11 @@ from .damage import XML, check, mutated
 pytestmark = pytest.mark.external
 
 
-def unlock(raw: bytes, file: str) -> list[Found]:
+def unlock(raw: bytes, file: str) -> list[FoundValue]:
     return keepass.unlock(raw, file, kdbx.PASSWORD)
 
 
-def read(raw: bytes, file: str) -> list[Found]:
+def read(raw: bytes, file: str) -> list[FoundValue]:
     return onepassword.read(raw, file, {})
 
 
@@ -40,7 +40,7 @@ def database() -> bytes:
 @pytest.mark.long
 def test_a_keepass_database(database: bytes) -> None:
     founds = unlock(database, "any.kdbx")
-    stay = {found.key: judged(found).why_not for found in founds if judged(found).stays}
+    stay = {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
     assert stay == {
         **dict.fromkeys(('"Recycle Bin.Old".UserName', '"Recycle Bin.Old".Password'), "in the recycle bin"),
         "Mail[0].former[0].Password": "a previous version",
@@ -208,9 +208,9 @@ def test_an_export_of_1password() -> None:
         "archived.Old.password": "still used",
         "deleted.Gone.password": "gone",
     }
-    taken = {found.key for found in founds if judged(found).suspicion}
+    taken = {found.key for found in founds if judge_found_value(found).suspicion}
     assert taken >= {"GitHub.password", "API.password", "archived.Old.password", "GitHub.answer"}
-    stay = {found.key: judged(found).why_not for found in founds if judged(found).stays}
+    stay = {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
     assert stay == {"API.former[0]": "a previous password", "deleted.Gone.password": "the item is deleted"}
 
 

@@ -8,7 +8,7 @@ import json
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.recognition import recognized
+from factorywager.formats.recognition import detect_format
 from harness.command_line import CommandLine
 
 from .tools import SAMPLES, python_keyring
@@ -52,5 +52,5 @@ def test_the_encrypted_file_is_refused() -> None:
     sealed = base64.b64encode(b'{"salt": "x", "IV": "y", "password_encrypted": "z"}').decode()
     raw = f"[com_2Ea]\nbob = \n\t{sealed}\n".encode()
     with pytest.raises(CorruptError, match="encrypted") as caught:
-        recognized(raw, "crypted_pass.cfg").read(raw, "crypted_pass.cfg", {})
+        detect_format(raw, "crypted_pass.cfg").read(raw, "crypted_pass.cfg", {})
     assert "keyring get SERVICE USER" in (caught.value.hint or "")

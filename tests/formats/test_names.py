@@ -9,8 +9,8 @@ import pytest
 
 from factorywager.errors import CorruptError
 from factorywager.formats.document import OTHERS_STAY
-from factorywager.formats.found import Found, rewritten
-from factorywager.formats.names import HIDDEN, may_be_secret, shown
+from factorywager.formats.found import FoundValue, rewrite_values
+from factorywager.formats.names import HIDDEN, make_display_keys, may_be_secret
 from factorywager.formats.registry import by_name
 from harness.parts import require
 
@@ -22,7 +22,7 @@ REFERENCE = "fw://com.factorywager.cli/db-password"
 SECRETS = (PAT, HEX, AWS, PASSWORD, "hunter2")
 
 
-def read(form: str, text: str) -> list[Found]:
+def read(form: str, text: str) -> list[FoundValue]:
     return by_name(form).read(text.encode(), "the file", {})
 
 
@@ -67,7 +67,7 @@ def test_a_secret_is_no_part_of_a_key(form: str, text: str) -> None:
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
 def test_keys_stay_when_the_values_go(form: str, text: str) -> None:
     founds = [found for found in read(form, text) if found.places]
-    after = rewritten(text.encode(), [(found, REFERENCE) for found in founds])
+    after = rewrite_values(text.encode(), [(found, REFERENCE) for found in founds])
     values = by_name(form).read_values(after, "the file", {})
     assert {found.key: values.get(found.key) for found in founds} == dict.fromkeys((f.key for f in founds), REFERENCE)
 
@@ -137,8 +137,8 @@ def test_names_are_shown(key: str) -> None:
 
 def test_the_number_depends_on_the_names_only() -> None:
     keys = [f"a.{HEX}.b", f"{PAT}", "hidden-1"]
-    assert shown(keys) == dict(zip(keys, ["a.hidden-2.b", "hidden-3", "hidden-1"], strict=True))
-    assert shown(reversed(keys)) == shown(keys)
+    assert make_display_keys(keys) == dict(zip(keys, ["a.hidden-2.b", "hidden-3", "hidden-1"], strict=True))
+    assert make_display_keys(reversed(keys)) == make_display_keys(keys)
 
 
 def test_a_repeated_name_is_reported_with_its_lines() -> None:
@@ -175,7 +175,7 @@ def test_git_reads_the_token_that_is_the_user(tmp_path: Path) -> None:
     assert (user.value, other.value) == (PAT, "b")
     for new, expected in ((REFERENCE, REFERENCE), ("", "")):
         file = tmp_path / "credentials"
-        file.write_bytes(rewritten(text.encode(), [(user, new)]))
+        file.write_bytes(rewrite_values(text.encode(), [(user, new)]))
         assert _filled(git, file, "github.com").get("username", "") == expected
         assert _filled(git, file, "git.example.com")["password"] == "b"
 

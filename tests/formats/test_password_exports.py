@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found, rewritten
-from factorywager.formats.recognition import recognized
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue, rewrite_values
+from factorywager.formats.recognition import detect_format
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -23,10 +23,10 @@ BROWSER = "name,url,username,password,note\n"
 SERVICE = ("--service", "com.example.logins")
 
 
-def _read_secrets(text: str | bytes, file: str = "a.csv") -> dict[str, Found]:
+def _read_secrets(text: str | bytes, file: str = "a.csv") -> dict[str, FoundValue]:
     raw = text.encode() if isinstance(text, str) else text
-    founds = recognized(raw, file).read(raw, file, {})
-    return {found.title or found.key: found for found in founds if judged(found).suspicion}
+    founds = detect_format(raw, file).read(raw, file, {})
+    return {found.title or found.key: found for found in founds if judge_found_value(found).suspicion}
 
 
 def _read_values(text: str | bytes, file: str = "a.csv") -> dict[str, str]:
@@ -40,7 +40,7 @@ def test_keepass_escapes_are_read(password: str, encoding: str) -> None:
     raw = f'{KEEPASS}"Wiki","bob","{written}","",""\r\n'.encode(encoding)
     (found,) = _read_secrets(raw).values()
     assert (found.value, bool(found.remarks)) == (password, "\\" in password)
-    assert _read_values(rewritten(raw, [(found, "a\\b")])) == {"Wiki.Password": "a\\b"}
+    assert _read_values(rewrite_values(raw, [(found, "a\\b")])) == {"Wiki.Password": "a\\b"}
 
 
 @pytest.mark.parametrize(

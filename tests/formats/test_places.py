@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from factorywager.errors import ArgumentValueError
-from factorywager.formats.found import Found, rewritten
+from factorywager.formats.found import FoundValue, rewrite_values
 from factorywager.formats.registry import by_name
 from harness.repeats import often
 
@@ -70,10 +70,10 @@ def check_rewriting(tool: Tool, data: st.DataObject) -> None:
     text = data.draw(TEXT, label="text")
     if not tool.holds(found.key, text):
         with pytest.raises(ArgumentValueError) as caught:
-            rewritten(sample, [(found, text)])
+            rewrite_values(sample, [(found, text)])
         assert caught.value.message.startswith(("cannot write a value with", "cannot write a value containing"))
         return
-    changed = rewritten(sample, [(found, text)])
+    changed = rewrite_values(sample, [(found, text)])
     dependent = [one.key for one in founds if any("changes with it" in remark for remark in one.remarks)]
     before, after = (_without(values, found.key, *dependent) for values in (tool.read(sample), tool.read(changed)))
     assert after == before
@@ -88,7 +88,7 @@ def _without(values: dict[str, str], *keys: str) -> dict[str, str]:
     return {name: value for name, value in values.items() if name not in keys}
 
 
-def _between(sample: bytes, found: Found) -> list[tuple[int, int]]:
+def _between(sample: bytes, found: FoundValue) -> list[tuple[int, int]]:
     """What stands outside of the places of one value."""
     edges = [0, *(edge for place in sorted(found.places) for edge in place[:2]), len(sample)]
     return list(zip(edges[::2], edges[1::2], strict=True))
@@ -99,6 +99,6 @@ def test_all_values_at_once(tool: Tool, sample: bytes) -> None:
     """What a migration does: references for all, then nothing for all; and the same text again restores the file."""
     founds = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
     for text in (REFERENCE, ""):
-        after = tool.read(rewritten(sample, [(found, text) for found in founds]))
+        after = tool.read(rewrite_values(sample, [(found, text) for found in founds]))
         assert {found.key: after.get(found.key, "") for found in founds} == dict.fromkeys([f.key for f in founds], text)
-    assert rewritten(sample, []) == sample
+    assert rewrite_values(sample, []) == sample

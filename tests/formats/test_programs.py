@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.formats.found import rewritten
+from factorywager.formats.found import rewrite_values
 from factorywager.formats.registry import by_name
 
 from .programs import PROGRAMS, REFERENCE, Place, Program
@@ -44,7 +44,7 @@ def test_the_program_reads_what_is_written_here(program: Program, place: Place) 
     secrets = program.read(place, raw)
     founds = [found for found in by_name(program.format).read(raw, "any", {}) if found.key in secrets]
     for text in program.texts:
-        changed = rewritten(raw, [(found, text) for found in founds])
+        changed = rewrite_values(raw, [(found, text) for found in founds])
         assert program.read(place, changed) == dict.fromkeys(secrets, text)
 
 
@@ -57,4 +57,4 @@ def test_the_program_still_reads_the_rest_of_the_file(program: Program, place: P
     for found in by_name(program.format).read(raw, "any", {}):
         if found.key in secrets:
             for text in (REFERENCE, ""):
-                assert program.read(place, rewritten(raw, [(found, text)])) == secrets | {found.key: text}
+                assert program.read(place, rewrite_values(raw, [(found, text)])) == secrets | {found.key: text}

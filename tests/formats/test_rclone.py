@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.classification import judged
-from factorywager.formats.recognition import recognized
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.recognition import detect_format
 from harness.command_line import CommandLine
 
 
@@ -14,8 +14,8 @@ from harness.command_line import CommandLine
 @pytest.mark.parametrize("written", ["YWFhYWFhYWFhYWFhYWFhYXMaGgIlEQ", "YmJiYmJiYmJiYmJiYmJiYp3gcEWbAw"])
 def test_a_password_is_what_rclone_sends(written: str) -> None:
     raw = f"[dav]\ntype = webdav\npass = {written}\n[x]\ntype = drive\nsecret = {written}\n".encode()
-    founds = recognized(raw, "rclone.conf").read(raw, "rclone.conf", {})
-    assert {found.key: found.value for found in founds if judged(found).suspicion} == {
+    founds = detect_format(raw, "rclone.conf").read(raw, "rclone.conf", {})
+    assert {found.key: found.value for found in founds if judge_found_value(found).suspicion} == {
         "dav.pass": "potato",
         "x.secret": written,
     }
@@ -23,7 +23,10 @@ def test_a_password_is_what_rclone_sends(written: str) -> None:
 
 def test_what_is_not_obscured_stays_as_it_is() -> None:
     raw = "[a]\npass = größer\n[b]\npass = short\n".encode()
-    assert recognized(raw, "rclone.conf").read_values(raw, "rclone.conf", {}) == {"a.pass": "größer", "b.pass": "short"}
+    assert detect_format(raw, "rclone.conf").read_values(raw, "rclone.conf", {}) == {
+        "a.pass": "größer",
+        "b.pass": "short",
+    }
 
 
 def test_the_store_gets_the_password_and_the_file_comes_back(command: CommandLine) -> None:
@@ -40,5 +43,5 @@ def test_the_store_gets_the_password_and_the_file_comes_back(command: CommandLin
 def test_an_encrypted_configuration_is_decrypted_by_rclone() -> None:
     raw = b"# Encrypted rclone configuration File\n\nRCLONE_ENCRYPT_V0:\nmade+up\n"
     with pytest.raises(CorruptError, match="encrypted") as caught:
-        recognized(raw, "rclone.conf").read(raw, "rclone.conf", {})
+        detect_format(raw, "rclone.conf").read(raw, "rclone.conf", {})
     assert "rclone config show | " in (caught.value.hint or "")

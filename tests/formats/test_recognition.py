@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.formats import registry
-from factorywager.formats.recognition import recognized
+from factorywager.formats.recognition import detect_format
 from harness.command_line import CommandLine
 
 from .tools import SAMPLES
@@ -97,12 +97,12 @@ TOLD = {
 
 @pytest.mark.parametrize(("file", "raw", "name", "values"), TOLD.values(), ids=TOLD)
 def test_the_content_tells_the_format(file: str, raw: bytes, name: str, values: dict[str, str]) -> None:
-    form = recognized(raw, file)
+    form = detect_format(raw, file)
     assert form.name == name
     assert {found.key: found.value for found in form.read(raw, file, {})}.items() >= values.items()
-    assert recognized(b"\xef\xbb\xbf" + raw, file).name == name
+    assert detect_format(b"\xef\xbb\xbf" + raw, file).name == name
     if name != "git-credentials":
-        assert recognized(raw.replace(b"\n", b"\r\n"), file).name == name
+        assert detect_format(raw.replace(b"\n", b"\r\n"), file).name == name
 
 
 ASKED = {
@@ -126,7 +126,7 @@ ASKED = {
 @pytest.mark.parametrize("raw", ASKED.values(), ids=ASKED)
 def test_what_tells_nothing_is_asked_for(raw: bytes) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        recognized(raw, "some/file")
+        detect_format(raw, "some/file")
     assert caught.value.message.startswith("some/file: ")
     assert "(format=" in (caught.value.hint or "") or "fw set NAME < FILE" in (caught.value.hint or "")
     assert "hunter" not in f"{caught.value.message} {caught.value.hint}"
@@ -141,7 +141,7 @@ def test_a_value_without_a_name_is_refused(name: str, raw: bytes) -> None:
 @pytest.mark.parametrize("file", ["a.json", "a.toml", "a.csv", ".env", "a.ini", "a.yaml", "some/file", ".netrc"])
 @pytest.mark.parametrize("raw", [b"", b" \n\n"])
 def test_an_empty_file_has_no_values(file: str, raw: bytes) -> None:
-    assert recognized(raw, file).read(raw, file, {}) == []
+    assert detect_format(raw, file).read(raw, file, {}) == []
 
 
 @pytest.mark.parametrize(
@@ -155,7 +155,7 @@ def test_an_empty_file_has_no_values(file: str, raw: bytes) -> None:
 )
 def test_what_other_languages_say_is_never_read_as_variables(file: str, what: str) -> None:
     with pytest.raises(ArgumentValueError, match=what) as caught:
-        recognized(b"DB_PASSWORD = 'made-up'\n", file)
+        detect_format(b"DB_PASSWORD = 'made-up'\n", file)
     assert "fw set NAME" in (caught.value.hint or "")
 
 
@@ -174,7 +174,7 @@ def test_what_other_languages_say_is_never_read_as_variables(file: str, what: st
 @pytest.mark.parametrize("file", ["some/file", ".env", "x.json", ".netrc", "x.yaml"])
 def test_what_is_no_text_is_called_what_it_is(raw: bytes, what: str, file: str) -> None:
     with pytest.raises(CorruptError) as caught:
-        recognized(raw, file).read(raw, file, {})
+        detect_format(raw, file).read(raw, file, {})
     assert what in caught.value.message
     assert ("iconv" in (caught.value.hint or "")) == ("UTF" in what)
 
@@ -184,7 +184,7 @@ def test_what_is_no_text_is_called_what_it_is(raw: bytes, what: str, file: str) 
 def test_the_hint_for_utf_16_works(encoding: str, tmp_path: Path) -> None:
     raw = "A=größer\n".encode(encoding)
     with pytest.raises(CorruptError) as caught:
-        recognized(raw, ".env").read(raw, ".env", {})
+        detect_format(raw, ".env").read(raw, ".env", {})
     command = (caught.value.hint or "").partition("with: ")[2].split()
     done = subprocess.run(command, input=raw, capture_output=True, check=True)
     assert done.stdout.decode() == "A=größer\n"
@@ -205,10 +205,10 @@ def test_the_hint_for_utf_16_works(encoding: str, tmp_path: Path) -> None:
 )
 def test_line_ends_of_old_macs_are_refused_where_tools_see_one_line(file: str, raw: bytes) -> None:
     with pytest.raises(CorruptError, match="carriage return only") as caught:
-        recognized(raw, file).read(raw, file, {})
+        detect_format(raw, file).read(raw, file, {})
     command = shlex.split((caught.value.hint or "").partition("with: ")[2])
     converted = subprocess.run(command, input=raw, capture_output=True, check=True).stdout
-    assert [found.value for found in recognized(converted, file).read(converted, file, {})][-1] == "made-up"
+    assert [found.value for found in detect_format(converted, file).read(converted, file, {})][-1] == "made-up"
 
 
 @pytest.mark.external
@@ -223,12 +223,12 @@ def test_line_ends_of_old_macs_are_refused_where_tools_see_one_line(file: str, r
 )
 def test_the_hint_for_what_a_tool_refuses_works(file: str, raw: bytes, tmp_path: Path) -> None:
     with pytest.raises(CorruptError) as caught:
-        recognized(raw, file).read(raw, file, {})
+        detect_format(raw, file).read(raw, file, {})
     (tmp_path / "FILE").write_bytes(raw)
     command = shlex.split((caught.value.hint or "").partition("with: ")[2])
     subprocess.run(command, cwd=tmp_path, check=True)
     raw = (tmp_path / "FILE").read_bytes()
-    assert [found.value for found in recognized(raw, file).read(raw, file, {})] == ["made-up"]
+    assert [found.value for found in detect_format(raw, file).read(raw, file, {})] == ["made-up"]
 
 
 @pytest.mark.parametrize(
@@ -245,14 +245,14 @@ def test_the_hint_for_what_a_tool_refuses_works(file: str, raw: bytes, tmp_path:
 @pytest.mark.parametrize("file", ["passwords.csv", ".env.gpg", "some/file", "vault.yml"])
 def test_a_file_that_is_something_else_is_called_that(raw: bytes, what: str, hint: str, file: str) -> None:
     with pytest.raises(CorruptError, match=what) as caught:
-        recognized(raw, file).read(raw, file, {})
+        detect_format(raw, file).read(raw, file, {})
     assert hint in (caught.value.hint or "")
 
 
 @pytest.mark.parametrize("made", ["<key>\nmade-up\n</key>\n", "# created\nAGE-SECRET-KEY-1MADEUP\n"])
 def test_a_file_that_is_one_secret_is_stored_whole(made: str) -> None:
     with pytest.raises(ArgumentValueError, match="expected named values") as caught:
-        recognized(made.encode(), "client.conf")
+        detect_format(made.encode(), "client.conf")
     assert "fw set NAME < FILE" in (caught.value.hint or "")
 
 
@@ -266,23 +266,23 @@ def test_a_script_of_windows_has_no_carriage_returns() -> None:
 
 
 def test_databases_and_archives_by_other_names() -> None:
-    assert recognized(bytes.fromhex("03d9a29a67fb4bb5") + b"\0\1", "vault.bak").name == "keepass"
+    assert detect_format(bytes.fromhex("03d9a29a67fb4bb5") + b"\0\1", "vault.bak").name == "keepass"
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w") as file:
         file.writestr("export.data", "{}")
-    assert recognized(archive.getvalue(), "export.zip").name == "1password"
+    assert detect_format(archive.getvalue(), "export.zip").name == "1password"
 
 
 @pytest.mark.parametrize("last", ["json", "yaml", "toml", "ini", "csv"])
 def test_the_last_extension_counts(last: str) -> None:
     raw = {"json": b"{}", "yaml": b"a: b\n", "toml": b"a = 1\n", "ini": b"[a]\n", "csv": b"name,value\n"}[last]
-    assert recognized(raw, f"deploy/.env.{last}").name == last
+    assert detect_format(raw, f"deploy/.env.{last}").name == last
 
 
 def test_a_section_in_a_file_of_variables_is_an_error() -> None:
     """python-dotenv ignores the line, so of two profiles only the last would remain."""
     with pytest.raises(CorruptError, match=r"line 1: unexpected \[section\] header") as caught:
-        recognized(b"[a]\nb=c\n[d]\nb=e\n", ".env").read(b"[a]\nb=c\n[d]\nb=e\n", ".env", {})
+        detect_format(b"[a]\nb=c\n[d]\nb=e\n", ".env").read(b"[a]\nb=c\n[d]\nb=e\n", ".env", {})
     assert "(format=ini)" in (caught.value.hint or "")
 
 

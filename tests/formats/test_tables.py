@@ -9,8 +9,8 @@ import pytest
 
 from factorywager.errors import CorruptError
 from factorywager.formats import registry
-from factorywager.formats.classification import judged
-from factorywager.formats.found import Found, rewritten
+from factorywager.formats.classification import judge_found_value
+from factorywager.formats.found import FoundValue, rewrite_values
 from harness.command_line import CommandLine
 
 REFERENCE = "fw://com.example/a"
@@ -125,8 +125,8 @@ def test_a_row_that_is_empty_is_none(empty: str) -> None:
     }
 
 
-def secrets(founds: list[Found]) -> dict[str, str]:
-    return {found.key: found.value for found in founds if judged(found).suspicion}
+def secrets(founds: list[FoundValue]) -> dict[str, str]:
+    return {found.key: found.value for found in founds if judge_found_value(found).suspicion}
 
 
 @pytest.mark.parametrize(("text", "expected"), TABLES.values(), ids=TABLES)
@@ -136,7 +136,7 @@ def test_a_column_with_passwords_is_enough(text: str, expected: Mapping[str, str
     founds = registry.by_name("csv").read(raw, "a.csv", {})
     assert secrets(founds) == expected
     taken = [found for found in founds if found.key in expected]
-    after = registry.by_name("csv").read_values(rewritten(raw, [(each, REFERENCE) for each in taken]), "a.csv", {})
+    after = registry.by_name("csv").read_values(rewrite_values(raw, [(each, REFERENCE) for each in taken]), "a.csv", {})
     assert {key: after[key] for key in expected} == dict.fromkeys(expected, REFERENCE)
     assert {key: value for key, value in after.items() if key not in expected} == {
         found.key: found.value for found in founds if found.key not in expected
@@ -152,7 +152,7 @@ def test_a_column_with_passwords_is_enough(text: str, expected: Mapping[str, str
     ],
 )
 def test_a_column_that_the_user_names(columns: list[str], text: str, expected: Mapping[str, str]) -> None:
-    form = registry.chosen(registry.by_name("csv"), columns)
+    form = registry.with_secret_fields(registry.by_name("csv"), columns)
     assert secrets(form.read(text.encode(), "a.csv", {})) == expected
     assert registry.by_name(form.name).read_values(text.encode(), "a.csv", {}).items() >= expected.items()
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.formats.recognition import recognized
+from factorywager.formats.recognition import detect_format
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.external
@@ -55,7 +55,7 @@ def _state(attributes: dict[str, Any], *marks: list[Any]) -> bytes:
 
 
 def _marked(raw: bytes) -> set[str]:
-    founds = recognized(raw, "terraform.tfstate").read(raw, "terraform.tfstate", {})
+    founds = detect_format(raw, "terraform.tfstate").read(raw, "terraform.tfstate", {})
     assert all(not found.places for found in founds)
     return {found.key.removeprefix("resources[0].instances[0].attributes.") for found in founds if found.secret}
 

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from factorywager.formats.document import joined
+from factorywager.formats.document import join_key_path
 from harness.parts import require
 
 from .node import node
@@ -55,7 +55,7 @@ def flat(value: Any, *path: str | int) -> dict[str, str]:
         return {key: text for name, child in value.items() for key, text in flat(child, *path, str(name)).items()}
     if isinstance(value, list):
         return {key: text for at, child in enumerate(value) for key, text in flat(child, *path, at).items()}
-    return {joined(path): value} if isinstance(value, str) else {}
+    return {join_key_path(path): value} if isinstance(value, str) else {}
 
 
 def _json(raw: bytes) -> dict[str, str]:
@@ -123,7 +123,7 @@ def python_keyring(file: str) -> dict[str, str]:
         return re.sub(rb"_([0-9A-Fa-f]{2})", lambda code: bytes([int(code[1], 16)]), name.encode()).decode()
 
     return {
-        joined((unescaped(section), unescaped(user))): decodebytes(text.encode()).decode()
+        join_key_path((unescaped(section), unescaped(user))): decodebytes(text.encode()).decode()
         for section in parser.sections()
         for user, text in parser.items(section)
     }
@@ -145,7 +145,7 @@ def _netrc(file: str) -> dict[str, str]:
     found = {}
     for host, (login, account, password) in netrc.netrc(file).hosts.items():
         fields = {"login": login, "account": account, "password": password}
-        found |= {joined((host, field)): text for field, text in fields.items() if text}
+        found |= {join_key_path((host, field)): text for field, text in fields.items() if text}
     return found
 
 
@@ -155,8 +155,8 @@ def _docker(file: str) -> dict[str, str]:
     document = flat(json.loads(Path(file).read_text(), parse_int=str))
     accounts = load_config(file).auths
     for host, account in accounts.items():
-        if joined(("auths", host, "auth")) in document:
-            document[joined(("auths", host, "auth"))] = account["password"]
+        if join_key_path(("auths", host, "auth")) in document:
+            document[join_key_path(("auths", host, "auth"))] = account["password"]
     return document
 
 
@@ -191,7 +191,7 @@ def _pg_service(raw: bytes) -> dict[str, str]:
         if line.startswith("["):
             service = line[1:-1]
         elif line and line[0] != "#":
-            found.setdefault(joined((service, line.partition("=")[0])), line.partition("=")[2])
+            found.setdefault(join_key_path((service, line.partition("=")[0])), line.partition("=")[2])
     return found
 
 
@@ -204,7 +204,7 @@ def _mariadb(file: str) -> dict[str, str]:
         shown = subprocess.run(command, capture_output=True, check=True, timeout=60).stdout.decode()
         for option in re.split(r"(?:\A|\n)--", shown.removesuffix("\n"))[1:]:
             if "=" in option:
-                found[joined((group.decode(), option.partition("=")[0]))] = option.partition("=")[2]
+                found[join_key_path((group.decode(), option.partition("=")[0]))] = option.partition("=")[2]
     return found
 
 
@@ -256,7 +256,7 @@ def _kube(raw: bytes) -> dict[str, str]:
             if title != "twin":
                 if key == f"{listed[0]}name":
                     continue
-                key = f"{joined((listed[1], title))}.{key[listed.end() :]}"
+                key = f"{join_key_path((listed[1], title))}.{key[listed.end() :]}"
         if key.endswith("-data") and value.startswith("Znc6Ly"):  # base64 of fw:/
             value = b64decode(value).decode()
         found[key] = value
@@ -288,7 +288,7 @@ def _csv(raw: bytes) -> dict[str, str]:
         earlier = titles[:at].count(row[0])
         title = (at,) if not row[0] else (row[0],) if titles.count(row[0]) == 1 else (row[0], earlier)
         for column, text in list(enumerate(row))[1:]:
-            found[joined((*title, header[column] if column < len(header) else column))] = text
+            found[join_key_path((*title, header[column] if column < len(header) else column))] = text
     return found
 
 

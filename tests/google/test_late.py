@@ -9,7 +9,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.stores.google.store import GoogleStore
-from factorywager.sync.merging import Consent
+from factorywager.sync.merging import SyncConsent
 from harness.google import SecretManager
 from sync.machines import SERVICE, Machine
 
@@ -58,7 +58,7 @@ def test_sync_neither_deletes_nor_brings_back_what_is_old(
     machine.secrets.set("old", "two")
     machine.secrets.set("pushed", "one")
     machine.apply()  # "old" is a conflict
-    machine.apply(Consent(here=["old"]))
+    machine.apply(SyncConsent(here=["old"]))
     for _ in range(2):  # as other processes do, which have written nothing
         again = Machine(tmp_path / "home", GoogleStore())
         assert again.actions() == {}

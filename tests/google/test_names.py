@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
-from factorywager.stores.google.names import TOP, ref_of, secret_of
+from factorywager.stores.google.names import ROOT_SERVICE, decode_ref, encode_secret_name
 
 TEXTS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), min_size=1, max_size=12)
 ODD = st.text("aA4-_/.", min_size=1, max_size=6)
@@ -16,17 +16,17 @@ ODD = st.text("aA4-_/.", min_size=1, max_size=6)
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
 def test_every_entry_has_an_identifier_and_comes_back(service: str, name: str) -> None:
-    secret = secret_of(Ref(service, name))
+    secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch("[A-Za-z0-9_-]+", secret)
-    assert ref_of(secret) == Ref(service, name)
+    assert decode_ref(secret) == Ref(service, name)
 
 
 @given(secret=st.text("aA4-_", min_size=1, max_size=12))
 def test_no_two_secrets_are_one_entry(secret: str) -> None:
-    ref = ref_of(secret)
-    assert ref is None or secret_of(ref) == secret
+    ref = decode_ref(secret)
+    assert ref is None or encode_secret_name(ref) == secret
 
 
 def test_names_that_others_give() -> None:
-    assert ref_of("prod-db_password") == Ref(TOP, "prod-db_password")
-    assert secret_of(Ref("shop", "DB_URL")) == "shop--DB_URL"
+    assert decode_ref("prod-db_password") == Ref(ROOT_SERVICE, "prod-db_password")
+    assert encode_secret_name(Ref("shop", "DB_URL")) == "shop--DB_URL"

@@ -221,8 +221,8 @@ def main() -> None:
     from factorywager.cli.main import program
 
     places = json.loads(sys.argv.pop(1))
-    process.CODE = process.CODE.replace("main()", f"main({places!r})")
-    mcp_project.CODE = (  # the programs that an agent runs have the same broker
+    process.BOOTSTRAP_CODE = process.BOOTSTRAP_CODE.replace("main()", f"main({places!r})")
+    mcp_project.BOOTSTRAP_CODE = (  # the programs that an agent runs have the same broker
         f"import sys; from runpy import run_module; sys.path[:0] = {[*filter(None, sys.path)]!r}; "
         f"sys.argv[1] = {json.dumps(places)!r}; run_module('harness.brokered', run_name='__main__', alter_sys=True)"
     )

@@ -20,7 +20,7 @@ KEY = b"factorywager-made-up-key"
 
 def _apart(option: str) -> Callable[[], None]:
     def change() -> None:
-        containment._APART = tuple(each for each in containment._APART if each != option)
+        containment._ISOLATION_OPTIONS = tuple(each for each in containment._ISOLATION_OPTIONS if each != option)
 
     return change
 
@@ -54,7 +54,7 @@ def _environment() -> None:
 
 
 def _keyring() -> None:
-    keyctl.leave_session = lambda **_: None
+    keyctl.join_new_session_keyring = lambda **_: None
     _entering("from factorywager.transports import launch; it.alone = launch.alone = lambda **_: None")()
 
 
@@ -73,7 +73,7 @@ WITHOUT: dict[str, Callable[[], None]] = {
 }
 
 if __name__ == "__main__":
-    keyctl.leave_session(linked=False)
+    keyctl.join_new_session_keyring(linked=False)
     keyctl.add_key(b"user", KEY, b"made-up", 7, keyctl.SESSION)
     os.dup2(os.open(os.environ["OUTSIDE"], os.O_RDONLY), 9)
     WITHOUT[sys.argv.pop(1)]()

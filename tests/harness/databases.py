@@ -16,10 +16,10 @@ from typing import Any, Final
 
 import pytest
 
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError
 from factorywager.flow import Deadline
-from factorywager.rotation.wire.mariadb_session import MariaDB
+from factorywager.rotation.wire.mariadb_session import MariaDbSession
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
@@ -105,9 +105,9 @@ class Database:
         place = f"{login.user}:{login.password}@127.0.0.1:{self.port}/"
         return f"mysql://{place}?ssl-mode=VERIFY_CA&ssl-ca={self.ca}" if self.is_mysql else f"mariadb://{place}"
 
-    def session(self, login: Login = ADMIN) -> MariaDB:
+    def session(self, login: Login = ADMIN) -> MariaDbSession:
         policy = TlsPolicy(TlsMode.VERIFY_CA, self.ca) if self.is_mysql else TlsPolicy(TlsMode.PREFER)
-        return MariaDB("127.0.0.1", self.port, login, policy, Deadline(PATIENCE))
+        return MariaDbSession("127.0.0.1", self.port, login, policy, Deadline(PATIENCE))
 
     def accept(self, *passwords: str) -> None:
         """Have it accept these passwords of the user, in the server's own words."""
@@ -130,7 +130,7 @@ class Database:
 
     def accepts(self, value: str) -> bool:
         try:
-            with self.session(login_of(value)):
+            with self.session(parse_login(value)):
                 return True
         except AuthenticationError:
             return False
@@ -139,7 +139,7 @@ class Database:
         """Whether the server's own client can log in; the system's MariaDB client does not know PARSEC."""
         if self.plugin == "parsec":
             return self.accepts(value)
-        login = login_of(value)
+        login = parse_login(value)
         words = ["--no-defaults", "--protocol=tcp", "--host=127.0.0.1", f"--port={self.port}", f"--user={login.user}"]
         argv = [self._client, *words, "--execute=select 1"]
         environment = {"PATH": os.environ["PATH"], "MYSQL_PWD": login.password}

@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from factorywager.model import Info, Ref, Version
-from factorywager.overview.details import Details
+from factorywager.overview.details import EntryDetails
 from factorywager.overview.overview import Overview
-from factorywager.overview.usage import Usage
+from factorywager.overview.usage import EntryUsage
 
 NOW = datetime(2026, 11, 30, 9, 30, tzinfo=UTC)
 SHOP, SHARED, CLOUD = "com.example.shop", "com.factorywager.cli", "com.example.cloud"
@@ -40,7 +40,7 @@ def overview(**parts: Any) -> Overview:
             infos.append(Info(service, name, "vault", modified, modified, expires))
             if program:
                 reads = {day: often * (1 + day * 7 % 5) for day in range(min(days, 90)) if (day + 2) % 7 > 1}
-                usage[Ref(service, name)] = Usage(
+                usage[Ref(service, name)] = EntryUsage(
                     NOW - timedelta(hours=3 * often), program, reads, Counter({program: sum(reads.values())})
                 )
     token, payment, search = Ref(SHOP, "github-token"), Ref(SHOP, "payment-key"), Ref(SHOP, "search-key")
@@ -64,7 +64,7 @@ def overview(**parts: Any) -> Overview:
     return Overview(NOW, **{**made, **parts})
 
 
-DETAILS = Details(
+DETAILS = EntryDetails(
     versions=[
         Version(3, NOW - timedelta(days=88), True),
         Version(2, NOW - timedelta(days=178), False),

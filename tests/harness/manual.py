@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 from factorywager import __version__
-from factorywager.cli.options import CommonOptions, Field
-from factorywager.cli.registry import FAMILIES, GROUPS, NAMES, load
+from factorywager.cli.options import CommonOptions, OptionField
+from factorywager.cli.registry import FAMILIES, GROUPS, NAMES, load_command
 
 ROOT: Final = Path(__file__).parents[2]
 DIRECTORY: Final = ROOT / "docs" / "man"
@@ -80,7 +80,7 @@ def _summary(name: str) -> str:
 
 
 def _command(name: str) -> str:
-    command = load(name)
+    command = load_command(name)
     own = [field for field in command.Options.FIELDS if field.name not in _SHARED]
     arguments = [field for field in own if not field.flags]
     options = [field for field in own if field.flags]
@@ -145,7 +145,7 @@ it in or type it at the hidden prompt.  Data is written to standard output, and 
 """
 
 
-def _synopsis(name: str, arguments: Iterable[Field]) -> str:
+def _synopsis(name: str, arguments: Iterable[OptionField]) -> str:
     words = [f"\\fB{escaped(f'fw {name}')}\\fP", "[\\fIOPTIONS\\fP]"]
     for field in arguments:
         word = f"\\fI{field.metavar}\\fP{' ...' * field.many}"
@@ -153,7 +153,7 @@ def _synopsis(name: str, arguments: Iterable[Field]) -> str:
     return " ".join(words) + "\n"
 
 
-def _field(field: Field) -> str:
+def _field(field: OptionField) -> str:
     value = f" \\fI{escaped(field.metavar)}\\fP" if field.flags and field.metavar is not None else ""
     if not field.flags:
         return _item(f"\\fI{escaped(str(field.metavar))}\\fP", escaped(field.help))

@@ -15,7 +15,7 @@ from pathlib import Path
 from factorywager.detection.login import Login
 from factorywager.flow import Deadline
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.postgresql.session import PostgreSQL
+from factorywager.transports.postgresql.session import PostgreSQLSession
 from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports
@@ -120,8 +120,10 @@ class Postgres:
     def url(self, login: Login) -> str:
         return f"postgresql://{login.user}:{login.password}@127.0.0.1:{self.port}/postgres"
 
-    def session(self, login: Login = ADMIN) -> PostgreSQL:
-        return PostgreSQL("127.0.0.1", self.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE))
+    def session(self, login: Login = ADMIN) -> PostgreSQLSession:
+        return PostgreSQLSession(
+            "127.0.0.1", self.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE)
+        )
 
     def query(self, *texts: str) -> None:
         """Run these as the administrator."""

@@ -31,7 +31,7 @@ from typing import IO
 
 import factorywager
 from factorywager.stores.vault import keys
-from factorywager.stores.vault.wire import Argon2Cost, Header, Mode
+from factorywager.stores.vault.wire import Argon2Cost, Mode, VaultHeader
 from factorywager.transports.libc import call
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
@@ -115,9 +115,9 @@ class Preloaded:
         return status, b"".join(parts), said
 
 
-def cheap_header(vault: str, generation: str, mode: Mode) -> Header:
+def cheap_header(vault: str, generation: str, mode: Mode) -> VaultHeader:
     """For the place of ``keys.Header``: a vault that is made then asks a sixtieth of the work for its passphrase."""
-    made = Header(vault, generation, mode)
+    made = VaultHeader(vault, generation, mode)
     return made._replace(cost=Argon2Cost(memory=1024)) if mode is Mode.PASSPHRASE else made
 
 
@@ -177,7 +177,7 @@ _PIDFD_OPEN = 434  # on every architecture; conda-forge builds Python without `o
 def _serve(requests: socket.socket) -> None:
     for module in _IMPORTED:
         importlib.import_module(module)
-    keys.Header = cheap_header
+    keys.VaultHeader = cheap_header
     gc.freeze()
     waiting = selectors.DefaultSelector()
     waiting.register(requests, selectors.EVENT_READ)

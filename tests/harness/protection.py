@@ -15,7 +15,7 @@ from factorywager.formats.age.keys import Passphrase, PrivateKey
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.protection.keys import PASSPHRASE as PASSPHRASE_WAY
-from factorywager.protection.keys import KeyRecord, Way, read_records
+from factorywager.protection.keys import KeyRecord, UnlockOption, read_records
 from factorywager.stores.store import Store
 
 PASSPHRASE = "made-up passphrase for tests"
@@ -27,7 +27,7 @@ def create_key(store: Store, pinentry: str | None = None) -> KeyRecord:
     if active := run(read_records(store, operations.terms())).active:
         return active[-1]
     key = PrivateKey(os.urandom(32))
-    way = Way.create(PASSPHRASE_WAY, key, Passphrase(PASSPHRASE.encode(), work=2))
+    way = UnlockOption.create(PASSPHRASE_WAY, key, Passphrase(PASSPHRASE.encode(), work=2))
     record = KeyRecord.create(key, [way], pinentry=pinentry)
     run(operations.set(record.ref, record.encode()))
     return record

@@ -17,9 +17,9 @@ from typing import Any, Final
 from jsonschema import Draft202012Validator, FormatChecker
 
 from factorywager.cli import options
-from factorywager.cli.options import CommonOptions, Field
-from factorywager.cli.registry import GROUPS, NAMES, load
-from factorywager.cli.schemas import documents_schema
+from factorywager.cli.options import CommonOptions, OptionField
+from factorywager.cli.registry import GROUPS, NAMES, load_command
+from factorywager.cli.schemas import build_documents_schema
 
 PATH: Final = Path(__file__).parents[2] / "docs" / "reference" / "cli.md"
 SCHEMA: Final = PATH.with_name("cli.schema.json")
@@ -74,7 +74,7 @@ def generated(page: str) -> str:
 
 @cache
 def _validator(name: str) -> Draft202012Validator:
-    schema = {**documents_schema(), "$ref": f"#/$defs/{name.replace(' ', '-')}"}
+    schema = {**build_documents_schema(), "$ref": f"#/$defs/{name.replace(' ', '-')}"}
     return Draft202012Validator(schema, format_checker=FormatChecker())
 
 
@@ -85,7 +85,7 @@ def problems(name: str, document: Any) -> list[str]:
 
 def schema_file() -> str:
     """What `factorywager schema --documents` prints."""
-    return json.dumps(documents_schema(), indent=2) + "\n"
+    return json.dumps(build_documents_schema(), indent=2) + "\n"
 
 
 def _spaced(notes: str) -> str:
@@ -94,7 +94,7 @@ def _spaced(notes: str) -> str:
 
 def _section(name: str) -> str:
     fields = [field for field in _fields(name) if field not in _COMMON]
-    purpose, *others = (load(name).__doc__ or "").strip().split("\n\n")
+    purpose, *others = (load_command(name).__doc__ or "").strip().split("\n\n")
     usage = [_usage(name, fields)] if any(not field.flags for field in fields) else []
     parts = [*usage, fill(" ".join(purpose.split()), _WIDTH, break_on_hyphens=False) + "\n"]
     parts += [_two_columns(each) for each in others if _COLUMNS.match(each)]
@@ -109,11 +109,11 @@ def _two_columns(text: str) -> str:
     return "\n".join(["| | |", "|---|---|", *(f"| `{left}` | {right} |" for left, right in rows), ""])
 
 
-def _fields(name: str) -> Sequence[Field]:
-    return load(name).Options.FIELDS
+def _fields(name: str) -> Sequence[OptionField]:
+    return load_command(name).Options.FIELDS
 
 
-def _usage(name: str, fields: Iterable[Field]) -> str:
+def _usage(name: str, fields: Iterable[OptionField]) -> str:
     words = ["fw", name]
     for field in fields:
         if not field.flags:
@@ -122,7 +122,7 @@ def _usage(name: str, fields: Iterable[Field]) -> str:
     return f"    {' '.join(words)}\n"
 
 
-def _rows_of(name: str, fields: Sequence[Field]) -> Iterator[str]:
+def _rows_of(name: str, fields: Sequence[OptionField]) -> Iterator[str]:
     """A table of the command's own options, and a line for those that are explained elsewhere on the page."""
     shared = [field for field in fields if field in SHARED]
     own = [field for field in fields if field not in SHARED]
@@ -136,17 +136,17 @@ def _rows_of(name: str, fields: Sequence[Field]) -> Iterator[str]:
         yield _line("[Shared options](#shared-options)", shared)
 
 
-def _line(where: str, fields: Iterable[Field]) -> str:
+def _line(where: str, fields: Iterable[OptionField]) -> str:
     return fill(f"{where}: {', '.join(f'`{field.label}`' for field in fields)}.", _WIDTH, break_on_hyphens=False) + "\n"
 
 
-def _table(fields: Iterable[Field]) -> str:
+def _table(fields: Iterable[OptionField]) -> str:
     ordered = sorted(fields, key=lambda field: bool(field.flags))  # arguments first
     rows = [f"| {_spelling(field)} | {_escaped(field.help)} |" for field in ordered]
     return "\n".join(["| Argument or option | Description |", "|---|---|", *rows, ""])
 
 
-def _spelling(field: Field) -> str:
+def _spelling(field: OptionField) -> str:
     value = f" {field.metavar}" if field.flags and field.metavar is not None else ""
     if field.implied is not None:
         value = f" [{field.metavar}]"

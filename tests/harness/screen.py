@@ -13,7 +13,7 @@ from textual.pilot import Pilot
 from factorywager.cli.results import Result
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref, Secret
-from factorywager.overview.details import Details
+from factorywager.overview.details import EntryDetails
 from factorywager.overview.overview import Overview
 from factorywager.ui.app import OverviewApp
 from factorywager.ui.commands.ui import Options
@@ -30,7 +30,7 @@ class MadeUpSource:
         overview: what it says; an error is raised.
     """
 
-    def __init__(self, overview: Overview | FactoryWagerError, details: Details) -> None:
+    def __init__(self, overview: Overview | FactoryWagerError, details: EntryDetails) -> None:
         self.overview = overview
         self.found = details
         self.thread = ThreadPoolExecutor(1)
@@ -40,7 +40,7 @@ class MadeUpSource:
             raise self.overview
         show(self.overview)
 
-    def details(self, overview: Overview, ref: Ref) -> Details:
+    def details(self, overview: Overview, ref: Ref) -> EntryDetails:
         return self.found
 
     def perform(self, words: str) -> Result[Any]:
@@ -53,7 +53,7 @@ class MadeUpSource:
         self.thread.shutdown()
 
 
-def screen(said: Overview | FactoryWagerError | None = None, details: Details = DETAILS) -> OverviewApp:
+def screen(said: Overview | FactoryWagerError | None = None, details: EntryDetails = DETAILS) -> OverviewApp:
     """The application, with made-up data."""
     app = OverviewApp(Options())
     app.source.close()

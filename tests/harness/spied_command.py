@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from factorywager.chain.links import Links
+from factorywager.chain.links import MiddlewareStack
 from factorywager.cli.main import main
 from factorywager.model.operation import Operation
 from factorywager.stores.vault.admin import VaultAdmin
@@ -23,7 +23,7 @@ bypassing: list[str] = []
 inside = 0
 
 
-def _flow(links: Links, operation: Operation, *rest: Any) -> Any:
+def _flow(links: MiddlewareStack, operation: Operation, *rest: Any) -> Any:
     global inside
     verb, service, names, caller = operation
     operations.append({"verb": verb.name, "service": service, "names": names, **caller._asdict()})
@@ -34,8 +34,8 @@ def _flow(links: Links, operation: Operation, *rest: Any) -> Any:
         inside -= 1
 
 
-_real_flow = Links.flow
-Links.flow = _flow  # type: ignore[method-assign]
+_real_flow = MiddlewareStack.flow
+MiddlewareStack.flow = _flow  # type: ignore[method-assign]
 
 
 def _watch(kind: type, home: Callable[[Any], str]) -> None:

@@ -91,7 +91,7 @@ def _open_vault(kind: str, home: Path, find: Callable[[str], Any]) -> Store:
             phrase.touch(0o600)
             phrase.write_text("made up phrase\n")
             with pytest.MonkeyPatch.context() as patch:
-                patch.setattr("factorywager.stores.vault.keys.Header", cheap_header)
+                patch.setattr("factorywager.stores.vault.keys.VaultHeader", cheap_header)
                 _init(VaultStore(prepared), "PASSPHRASE")
     else:
         if OS_STORE == "secret service":

@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline, Flow
-from factorywager.transports.http import Client, Http, Reply
+from factorywager.transports.http import HttpClient, HttpRequest, HttpResponse
 from harness.web_server import Script
 
 SECRET = "s3cr3t-do-not-show"
@@ -19,7 +19,7 @@ SHORT, AMPLE = 0.3, 20.0  # seconds
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"
 
 
-def flow(request: Http) -> Flow[Reply]:
+def flow(request: HttpRequest) -> Flow[HttpResponse]:
     return (yield request)
 
 
@@ -37,9 +37,9 @@ def once(data: bytes) -> Script:
     return script
 
 
-def get(client: Client, url: str, seconds: float = AMPLE, **more) -> Http:
+def get(client: HttpClient, url: str, seconds: float = AMPLE, **more) -> HttpRequest:
     headers = {"Authorization": SECRET}
-    return Http(client, "GET", url, Deadline(seconds), headers=headers, **more)
+    return HttpRequest(client, "GET", url, Deadline(seconds), headers=headers, **more)
 
 
 def shows_no_secret(error: BaseException) -> None:
@@ -51,7 +51,9 @@ def shows_no_secret(error: BaseException) -> None:
     assert SECRET not in "".join(traceback.format_exception(error))
 
 
-def refused(kind: type[FactoryWagerError], drive: Callable[[Http], Reply], request: Http) -> FactoryWagerError:
+def refused(
+    kind: type[FactoryWagerError], drive: Callable[[HttpRequest], HttpResponse], request: HttpRequest
+) -> FactoryWagerError:
     with pytest.raises(kind) as raised:
         drive(request)
     shows_no_secret(raised.value)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError
-from factorywager.tools.integrations.agents import Agent
+from factorywager.tools.integrations.agents import AgentIntegration
 
 from .conftest import Helpers
 from .integrating import done_by, installed, integrate, texts_of
@@ -90,6 +90,6 @@ def test_a_command_that_is_missing_or_broken_is_reported(place: Place, script: s
     ],
 )
 def test_an_entry_that_starts_no_server_is_a_conflict(tool: str, text: str) -> None:
-    agent = Agent(tool)
+    agent = AgentIntegration(tool)
     with pytest.raises(ConflictError):
         agent.change(agent.paths({}, "/p", lambda _: False), [text], (), "/bin/factorywager")

@@ -11,9 +11,9 @@ import pytest
 from factorywager.errors import ConflictError, CorruptError
 from factorywager.formats.json_editing import load_json
 from factorywager.model.settings import SETTINGS
-from factorywager.tools.agent_variables import FORWARDED
-from factorywager.tools.integrations.agents import Agent
-from factorywager.tools.integrations.difference import shown
+from factorywager.tools.agent_variables import FORWARDED_VARIABLES
+from factorywager.tools.integrations.agents import AgentIntegration
+from factorywager.tools.integrations.difference import format_diff
 
 from .conftest import Helpers
 from .integrating import done_by, installed, integrate
@@ -25,7 +25,7 @@ _OTHER = '{"url": "https://a.example.test/\\u00e9",  "x": [1,2 , 3]}'
 
 
 def _changed(tool: str, text: str | None) -> str:
-    agent = Agent(tool)
+    agent = AgentIntegration(tool)
     after = agent.change(agent.paths({}, "/p", lambda _: False), [text], (), "/bin/factorywager").texts[0]
     assert after is not None
     assert agent.change(agent.paths({}, "/p", lambda _: False), [after], (), "/bin/factorywager").texts[0] == after
@@ -91,7 +91,7 @@ def test_an_older_codex_entry_is_updated(listed: str, newline: str) -> None:
     document = tomllib.loads(after.removeprefix("\ufeff"))
     server = document["mcp_servers"]["factorywager"]
     assert (server["required"], server["tool_timeout_sec"], document["other"]) == (False, 3660, {"x": 1})
-    assert sorted(server["env_vars"]) == sorted([*FORWARDED, *(["MINE"] if listed else [])])
+    assert sorted(server["env_vars"]) == sorted([*FORWARDED_VARIABLES, *(["MINE"] if listed else [])])
 
 
 @pytest.mark.parametrize(("tool", "key"), [("gemini", "mcpServers"), ("opencode", "mcp"), ("cursor", "mcpServers")])
@@ -103,7 +103,7 @@ def test_comments_and_trailing_commas_are_kept(tool: str, key: str) -> None:
 
 
 def test_opencode_gets_its_entry_in_the_file_that_exists_and_only_once() -> None:
-    agent = Agent("opencode")
+    agent = AgentIntegration("opencode")
     assert agent.paths({}, "/p", lambda path: path == "/p/opencode.jsonc") == ["/p/opencode.jsonc"]
     texts = ["{}", _changed("opencode", None)]
     assert [*agent.change(["/p/opencode.json", "/p/opencode.jsonc"], texts, (), "").texts] == texts
@@ -111,13 +111,13 @@ def test_opencode_gets_its_entry_in_the_file_that_exists_and_only_once() -> None
 
 def test_a_token_on_the_edited_line_is_not_shown() -> None:
     before = '{"mcp": {"a": {"environment": {"TOKEN": "made-up-7Qb2"},}}} // one line'
-    assert "7Qb2" not in "".join(shown(before, _changed("opencode", before)))
+    assert "7Qb2" not in "".join(format_diff(before, _changed("opencode", before)))
 
 
 def test_another_server_below_fw_run_is_not_our_entry() -> None:
     text = '{"mcpServers": {"a": {"command": "factorywager", "args": ["run", "--", "a"]}}}'
-    assert not Agent("gemini").has_entry(text, "settings.json")
-    assert Agent("gemini").has_entry(_changed("gemini", text), "settings.json")
+    assert not AgentIntegration("gemini").has_entry(text, "settings.json")
+    assert AgentIntegration("gemini").has_entry(_changed("gemini", text), "settings.json")
 
 
 @pytest.mark.parametrize(

@@ -21,9 +21,9 @@ from factorywager.model import Ref
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.tools import integrations, registry
-from factorywager.tools.integrations.asking import Asked, Asking
+from factorywager.tools.integrations.asking import LoginVerifier, Verification
 from factorywager.tools.integrations.change import LoginCall, ToolLogin
-from factorywager.tools.integrations.files import find_setting, startable, tool_paths
+from factorywager.tools.integrations.files import find_setting, require_in_path, tool_paths
 from factorywager.tools.integrations.integrations import Integrations
 from factorywager.tools.integrations.logins import StoredLogins
 from factorywager.transports import files
@@ -77,7 +77,7 @@ def _random_text(tool: str) -> str | None:
 
 
 @pytest.mark.external  # git
-@pytest.mark.parametrize("tool", registry.SET_UP)
+@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
 def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
     module = registry.integration(tool)
     changed = 0
@@ -132,11 +132,11 @@ def in_memory(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 def unasked(monkeypatch: pytest.MonkeyPatch) -> None:
     """A double of every tool, which gets what it asks for: this is about files, and the logins are no real ones."""
 
-    def ask(self: Asking, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Asked]:
+    def ask(self: LoginVerifier, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Verification]:
         yield from ()
-        return self.planned(login, calls)
+        return self.plan(login, calls)
 
-    monkeypatch.setattr(Asking, "ask", ask)
+    monkeypatch.setattr(LoginVerifier, "verify", ask)
 
 
 @pytest.mark.long
@@ -154,11 +154,11 @@ def test_the_files_of_any_configuration_come_back(place: Place) -> None:
         run(other.undo(tool) if verb == "undo" else other.integrate(tool, ()))
 
     for _ in range(often(1000)):
-        for tool in registry.SET_UP:
+        for tool in registry.INTEGRATION_TOOLS:
             module = registry.integration(tool)
             paths = tool_paths(tool, env)
             before = _random_files(tool, paths)
-            after = list(module.change(paths, before, (), startable(module.PROGRAM, env)).texts)
+            after = list(module.change(paths, before, (), require_in_path(module.PROGRAM, env)).texts)
             dies = random.choice(["integrate", "undo"]) if random.random() < 0.1 else None
             if dies != "integrate":
                 run(made.integrate(tool, ()))

@@ -20,8 +20,8 @@ from factorywager.model.settings import REASON
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.tools import registry
-from factorywager.tools.helpers.failures import TRIAL, latest
-from factorywager.tools.integrations.asking import Asking
+from factorywager.tools.helpers.failures import VERIFICATION_REASON, read_recent_failures
+from factorywager.tools.integrations.asking import LoginVerifier
 from factorywager.tools.integrations.integrations import IntegrationOutcome, Integrations
 from harness.parts import require
 
@@ -110,11 +110,11 @@ def _asked(place: Place, *words: str) -> list[dict[str, object]]:
 
 
 def test_every_tool_is_here() -> None:
-    assert TOOLS.keys() == set(registry.SET_UP)
+    assert TOOLS.keys() == set(registry.INTEGRATION_TOOLS)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("tool", registry.SET_UP)
+@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
 def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
     words = _with_login(place, tool)
     before = _everything(place)
@@ -127,7 +127,7 @@ def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("tool", registry.SET_UP)
+@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
 def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: Place) -> None:
     """Our programs are broken here: they end with an error of their own."""
     words = _with_login(place, tool)
@@ -202,13 +202,13 @@ def test_a_trial_is_no_failure_and_the_audit_log_has_its_reason(place: Place, mo
     integrate(place, "docker")
     shown = place.helpers.command("audit", "show", "--json")
     asked = [each for each in json.loads(shown.out) if each.get("purpose", each.get("for")) == "docker"]
-    assert {each["reason"] for each in asked} == {TRIAL}
-    monkeypatch.setenv(REASON.variable, TRIAL)
+    assert {each["reason"] for each in asked} == {VERIFICATION_REASON}
+    monkeypatch.setenv(REASON.variable, VERIFICATION_REASON)
     monkeypatch.setenv("XDG_STATE_HOME", str(place.home))
-    from factorywager.tools.helpers.failures import remember
+    from factorywager.tools.helpers.failures import record_failure
 
-    remember("docker", "ghcr.io", LockedError("made up"))
-    assert latest(5) == []
+    record_failure("docker", "ghcr.io", LockedError("made up"))
+    assert read_recent_failures(5) == []
 
 
 class Killed(BaseException):
@@ -221,7 +221,7 @@ def _killed(place: Place, tool: str) -> None:
     def die(*_: object) -> None:
         raise Killed
 
-    with patch.object(Asking, "ask", die), pytest.raises(Killed):
+    with patch.object(LoginVerifier, "verify", die), pytest.raises(Killed):
         integrate(place, tool)
 
 
@@ -252,7 +252,7 @@ def test_a_user_who_does_not_wait_for_the_tool_keeps_the_login(place: Place, mon
     def interrupt(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(Asking, "ask", interrupt)
+    monkeypatch.setattr(LoginVerifier, "verify", interrupt)
     with suppress(KeyboardInterrupt):
         assert integrate(place, "docker").status != 0
     assert _everything(place) == before

@@ -9,7 +9,7 @@ import pytest
 
 from factorywager.errors import AmbiguousError, ArgumentValueError
 from factorywager.tools import registry
-from factorywager.tools.helpers.question import Question, entry_name
+from factorywager.tools.helpers.question import CredentialRequest, entry_name
 from harness.parts import require
 
 from .conftest import Helpers
@@ -80,7 +80,7 @@ def test_git_is_told_the_user_and_then_the_password(asking: Helpers, user: str) 
 )
 def test_a_prompt_says_which_entry_is_meant(prompt: str, tool: str, place: str, user: str | None) -> None:
     question = registry.helper("askpass").question([prompt], b"", {"PWD": "/home/a", "USER": "me"})
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     assert (question.tool, question.places, question.user) == (tool, (place,), user)
 
 
@@ -101,10 +101,10 @@ def test_a_prompt_says_which_entry_is_meant(prompt: str, tool: str, place: str, 
 def test_sudo_asks_in_the_user_s_language(prompt: str) -> None:
     askpass = registry.helper("askpass")
     question = askpass.question([prompt], b"", {"USER": "alice"})
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     assert (question.tool, question.places) == ("sudo", ("alice",))
     question = askpass.question([prompt.replace("alice", "root")], b"", {"USER": "alice"})
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     assert question.places == ("root",)
     with pytest.raises(ArgumentValueError):
         askpass.question([prompt.replace("alice", "alice-b")], b"", {"USER": "alice"})

@@ -13,7 +13,7 @@ import pytest
 
 from factorywager.errors import AccessDeniedError
 from factorywager.tools.integrations import npm
-from factorywager.tools.integrations.difference import shown
+from factorywager.tools.integrations.difference import format_diff
 
 from .conftest import Helpers
 from .integrating import done_by, integrate, prepared, texts_of
@@ -81,7 +81,7 @@ def test_no_login_is_shown_of_a_file_that_has_all_on_one_line(place: Place) -> N
 
 
 def test_a_line_that_moved_is_shown_without_its_value() -> None:
-    assert shown("a = 1\nb = 2\n", "b = 2\na = 1\nc = 3\n") == ["+ b = …", "- b = …", "+ c = 3"]
+    assert format_diff("a = 1\nb = 2\n", "b = 2\na = 1\nc = 3\n") == ["+ b = …", "- b = …", "+ c = 3"]
 
 
 def test_a_kubeconfig_that_is_not_there_is_not_said_to_have_no_user(place: Place) -> None:
@@ -212,18 +212,18 @@ def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
     paths = ["list", ".npmrc"]
     earlier = "//example.com/:_authToken=${fw://com.factorywager.helpers/npm%3Aexample.com?}\n"
     reference = "fw://com.factorywager.helpers/npm%3Aexample.com"
-    assert npm.variables("", earlier) == {reference: reference}
+    assert npm.list_missing_variables("", earlier) == {reference: reference}
     listed, renewed = npm.change(paths, [None, earlier], [], "factorywager").texts
     assert listed is not None
     assert renewed is not None
     assert "${" not in renewed
-    assert npm.variables(listed, renewed) == {"npm_config_//example.com/:_authToken": reference}
+    assert npm.list_missing_variables(listed, renewed) == {"npm_config_//example.com/:_authToken": reference}
     assert npm.change(paths, [listed, renewed], [], "factorywager").texts == (listed, renewed)
 
 
 def test_a_login_that_npm_has_written_since_counts() -> None:
     listed, _ = npm.change(["list", ".npmrc"], [None, "//a.example/:_authToken=old\n"], [], "factorywager").texts
-    assert npm.variables(listed or "", "//a.example/:_authToken=new\n") == {}
+    assert npm.list_missing_variables(listed or "", "//a.example/:_authToken=new\n") == {}
 
 
 @pytest.mark.external

@@ -100,10 +100,10 @@ def test_the_latest_user_answers_and_only_matches_are_asked_for_dates(
 ) -> None:
     paths = {user: put(raw, f"git:https://{user}@example.com", user.encode()) for user in ("alice", "bob")}
     put(raw, "git:https://carol@example.org")
-    parse = messages.item  # the keyring's dates are whole seconds, so one is moved forward instead of sleeping
+    parse = messages.parse_item  # the keyring's dates are whole seconds, so one is moved forward instead of sleeping
     monkeypatch.setattr(
         messages,
-        "item",
+        "parse_item",
         lambda path, reply: (item := parse(path, reply))._replace(
             modified=item.modified + 600 * (path == paths[latest])
         ),

@@ -16,8 +16,8 @@ import yaml
 from contrib.index import PACKAGE, Index
 from factorywager.errors import ConflictError, CorruptError
 from factorywager.model.reference import parse
-from factorywager.model.references import references
-from factorywager.tools.helpers.aws import keys_of
+from factorywager.model.references import find_references
+from factorywager.tools.helpers.aws import parse_keys
 from factorywager.tools.integrations import aws, cargo, docker, kubectl, npm
 from harness.parts import require
 
@@ -237,7 +237,7 @@ def test_a_reference_in_the_place_of_a_key_has_an_end() -> None:
     said = {"client-certificate-data": "-----BEGIN CERTIFICATE-----\nx\n", "client-key-data": "fw://a/key"}
     lines = "".join(f"\n    {name}: {b64encode(text.encode()).decode()}" for name, text in said.items())
     change = kubectl.change(["config"], [f"users:\n- name: a\n  user:{lines}\n"], [], "")
-    assert references(change.values["kubectl:a"]) == [parse("fw://a/key")]
+    assert find_references(change.values["kubectl:a"]) == [parse("fw://a/key")]
 
 
 @pytest.mark.external
@@ -284,7 +284,7 @@ def test_aws_moves_what_botocore_reads(lines: str, tmp_path: Path) -> None:
     change = aws.change(["config", "credentials"], [None, file.read_text()], (), "factorywager")
     assert change.texts[1] == "[work]\n"
     expected = {"AccessKeyId": read.access_key, "SecretAccessKey": read.secret_key, "SessionToken": read.token}
-    assert keys_of(change.values["aws:work"]) == expected
+    assert parse_keys(change.values["aws:work"]) == expected
 
 
 def test_cargo_adds_its_provider_to_the_default_one() -> None:

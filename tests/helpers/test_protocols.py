@@ -10,21 +10,29 @@ import pytest
 
 from factorywager import __version__
 from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, FactoryWagerError, LockedError
-from factorywager.health.doctor import origins
+from factorywager.health.doctor import list_setting_origins
 from factorywager.model import Secret
 from factorywager.model.settings import Settings
 from factorywager.tools import registry
-from factorywager.tools.helpers.failures import latest, remember
-from factorywager.tools.helpers.question import FoundCredential, Question, ToolReply, entry_name, place_and_user
+from factorywager.tools.helpers.failures import read_recent_failures, record_failure
+from factorywager.tools.helpers.question import (
+    CredentialRequest,
+    FoundCredential,
+    ToolReply,
+    entry_name,
+    parse_entry_name,
+)
 
 
-def asked(tool: str, *words: str, data: str = "", env: Mapping[str, str] | None = None) -> Question | ToolReply:
+def asked(
+    tool: str, *words: str, data: str = "", env: Mapping[str, str] | None = None
+) -> CredentialRequest | ToolReply:
     return registry.helper(tool).question(words, data.encode(), env or {})
 
 
 def answered(tool: str, value: str, *words: str, user: str = "", data: str = "", **env: str) -> dict[str, object]:
     question = asked(tool, *words, data=data, env=env)
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     reply = registry.helper(tool).answer(question, FoundCredential(user, Secret(value)))
     assert reply.status == 0
     return json.loads(reply.data)
@@ -33,11 +41,11 @@ def answered(tool: str, value: str, *words: str, user: str = "", data: str = "",
 @pytest.mark.parametrize("user", ["", "alice", "me@example.com", "a/b:c%", "<token>", "schön"])
 @pytest.mark.parametrize("place", ["example.com", "https://example.com:8/a@b/c", "sparse+https://example.com/"])
 def test_an_entrys_name_says_the_place_and_the_user(place: str, user: str) -> None:
-    assert place_and_user("git", entry_name("git", place, user)) == (place, user)
-    assert place_and_user("docker", entry_name("git", place, user)) is None
+    assert parse_entry_name("git", entry_name("git", place, user)) == (place, user)
+    assert parse_entry_name("docker", entry_name("git", place, user)) is None
 
 
-@pytest.mark.parametrize("tool", registry.ANSWERED)
+@pytest.mark.parametrize("tool", registry.HELPER_TOOLS)
 def test_a_failure_is_never_the_answer_that_there_is_none(tool: str) -> None:
     module = registry.helper(tool)
     error = LockedError("the store is locked", store="vault", hint="unlock it")
@@ -53,7 +61,7 @@ def test_a_failure_is_never_the_answer_that_there_is_none(tool: str) -> None:
     }
     words, data = inputs.get(tool, ("h", ""))
     question = asked(tool, *words.split(), data=data)
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     if not question.required:
         assert module.answer(question, None) != failed
 
@@ -80,8 +88,8 @@ def test_docker_s_fifth_question_is_for_the_version() -> None:
 
 def test_docker_and_podman_find_docker_hub_under_each_others_name() -> None:
     hub, podman = (asked("docker", "get", data=name) for name in ("https://index.docker.io/v1/", "docker.io"))
-    assert isinstance(hub, Question)
-    assert isinstance(podman, Question)
+    assert isinstance(hub, CredentialRequest)
+    assert isinstance(podman, CredentialRequest)
     assert set(hub.places) == set(podman.places)
 
 
@@ -106,13 +114,13 @@ def test_a_failure_is_noted_without_the_login_in_its_url(
     place: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    remember("docker", place, LockedError("made up"))
-    assert [each.place for each in latest(5)] == ["https://example.com/a"]
+    record_failure("docker", place, LockedError("made up"))
+    assert [each.place for each in read_recent_failures(5)] == ["https://example.com/a"]
 
 
 def test_doctor_shows_no_login_in_the_name_of_a_store(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "openbao://me:made-up@example.com/secret")
-    assert "openbao://example.com/secret" in [each.value for each in origins(Settings.current())]
+    assert "openbao://example.com/secret" in [each.value for each in list_setting_origins(Settings.current())]
 
 
 _KEYS = {"AccessKeyId": "AKIA", "SecretAccessKey": "made-up"}
@@ -141,7 +149,7 @@ def test_aws_is_not_given_what_has_expired() -> None:
 
 def test_bazel_sends_a_token_or_a_password() -> None:
     question = asked("bazel", "get", data='{"uri":"https://example.com/a/b?c","more":1}')
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     assert question.places == ("https://example.com/a/b", "https://example.com/a", "https://example.com")
     uri = '{"uri":"https://example.com"}'
     assert answered("bazel", "t", "get", data=uri) == {"headers": {"Authorization": ["Bearer t"]}}
@@ -154,14 +162,14 @@ def test_bazel_sends_a_token_or_a_password() -> None:
 def test_cargo_knows_crates_io_by_both_indexes() -> None:
     for index in ("https://github.com/rust-lang/crates.io-index", "sparse+https://index.crates.io/"):
         question = asked("cargo", data=json.dumps({"v": 1, "registry": {"index-url": index}, "kind": "get"}))
-        assert isinstance(question, Question)
+        assert isinstance(question, CredentialRequest)
         assert question.places[0] == "crates.io"
 
 
 def test_terraform_stores_and_forgets() -> None:
     question = asked("terraform", "--x", "store", "app.terraform.io", data='{"token":"made-up"}')
-    assert isinstance(question, Question)
+    assert isinstance(question, CredentialRequest)
     assert (question.act, question.places, question.value) == ("store", ("app.terraform.io",), Secret("made-up"))
     forgotten = asked("terraform", "forget", "app.terraform.io")
-    assert isinstance(forgotten, Question)
+    assert isinstance(forgotten, CredentialRequest)
     assert (forgotten.act, forgotten.value) == ("erase", None)

@@ -14,14 +14,14 @@ from pathlib import Path
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import Records
+from factorywager.ledger.records import JournalReader
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
 from factorywager.tools import registry
 from factorywager.tools.integrations import agents
 from factorywager.tools.integrations.runs import INTEGRATIONS, read_run
-from factorywager.tools.integrations.states import remarks
+from factorywager.tools.integrations.states import find_integration_problems
 
 from .conftest import SERVICE, Helpers
 from .integrating import done_by, integrate, prepared, texts_of
@@ -74,7 +74,7 @@ def _list_set_up(place: Place) -> list[str]:
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
-@pytest.mark.parametrize("tool", registry.SET_UP)
+@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
 def test_undo_needs_no_journal(place: Place, tool: str, newline: str) -> None:
     file = _write(place, tool)
     before = {**texts_of(place), file: _FILES[tool][1].replace("\n", newline).encode()}
@@ -104,7 +104,7 @@ def test_a_newer_credential_is_noticed_moved_and_given_back(place: Place, tool: 
     file.write_text(file.read_text().replace(*edits[tool]) if tool in edits else newer)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "environ", place.helpers.env)
-        assert "1 plaintext secret" in str(run(remarks(tool, place.helpers.env)))
+        assert "1 plaintext secret" in str(run(find_integration_problems(tool, place.helpers.env)))
     assert "had another value" in done_by(place, tool)
     assert "made-up" not in file.read_text()
     done_by(place, tool, "--undo")
@@ -116,7 +116,7 @@ def test_a_failed_replacement_restores_the_stored_value(place: Place) -> None:
     place.helpers.set("docker:ada@a.example", "made-up-0")
     file = _write(place, "docker")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("factorywager.tools.integrations.asking.Asking.ask", _interrupt)
+        patch.setattr("factorywager.tools.integrations.asking.LoginVerifier.verify", _interrupt)
         assert integrate(place, "docker").status != 0
     assert (place.helpers.get("docker:ada@a.example"), file.read_text()) == ("made-up-0", _FILES["docker"][1])
 
@@ -143,10 +143,12 @@ def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -
         place, "docker", before := json.dumps({"auths": {"a.example": {"auth": _AUTH}, "b": {"auth": other}}})
     )
     done_by(place, "docker", "a.example")
-    records = Records.of(Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS)
+    records = JournalReader.of(Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS)
     (journal,) = run(records.journals())
     assert run(read_run(records, journal)).entries == [(SERVICE, "docker:ada@a.example")]
-    kept = "".join(each.reveal() for each in run(records.kept_many(journal, ["run", "0/before", "0/after"])).values())
+    kept = "".join(
+        each.reveal() for each in run(records.read_saved_many(journal, ["run", "0/before", "0/after"])).values()
+    )
     records.close()
     assert not [each for each in ("made-up", _AUTH, other, "auths") if each in kept]
     done_by(place, "docker", "--undo")

@@ -17,7 +17,7 @@ from factorywager.cli.main import main
 from factorywager.entries.purging import purge
 from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, NotFoundError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.history.archive import Archive
+from factorywager.history.archive import HistoryArchive
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import SCAN, VAULT
 from factorywager.operations import Operations
@@ -212,7 +212,9 @@ def test_a_date_is_of_the_value_that_it_was_given_for(
     secrets.set("one", "13", expires=later)
     secrets.restore("one", number=1)  # as in the vault, the entry's date stays
     assert dates() == [later, None]
-    monkeypatch.setattr("factorywager.history.archived._LATER", -60.0)  # another program wrote it a minute later
+    monkeypatch.setattr(
+        "factorywager.history.archived._TIMESTAMP_TOLERANCE", -60.0
+    )  # another program wrote it a minute later
     assert dates() == [None, None]
 
 
@@ -231,7 +233,7 @@ def test_a_read_opens_nothing_while_no_date_has_passed(
     secrets: Secrets, store: SecretServiceStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     secrets.set("token", "one", expires=datetime.now(UTC) + timedelta(days=1))
-    monkeypatch.setattr(Archive, "__init__", _killed)
+    monkeypatch.setattr(HistoryArchive, "__init__", _killed)
     program = Secrets(store, service=SERVICE, interactive=False)
     assert program.get("token") == "one"
     assert program.get_many(["token"]) == {"token": "one"}
@@ -271,7 +273,7 @@ def test_former_values_that_stay_are_not_said_to_be_purged(secrets: Secrets, mon
 
     ref = Ref(SERVICE, "token")
     with monkeypatch.context() as busy:
-        busy.setattr(Archive, "forget", fail)
+        busy.setattr(HistoryArchive, "forget", fail)
         with pytest.warns(HistoryWarning), pytest.raises(PlatformError, match="could not be removed"):
             run(purge(secrets.operations, ref))
     assert run(purge(secrets.operations, ref)).versions == 1
@@ -288,9 +290,9 @@ def test_nothing_opens_the_files_without_the_store(secrets: Secrets, home: Path)
         assert path.stat().st_mode & 0o077 == 0
         held = path.read_bytes()
         assert all(word not in held for word in (b"needle", b"token", SERVICE.encode()))
-    archive = Archive(str(home / "secret-service"), MemoryStore())
+    archive = HistoryArchive(str(home / "secret-service"), MemoryStore())
     with pytest.raises(NotFoundError, match="cannot open previous versions"):
-        run(archive.past(Ref(SERVICE, "token"), secrets.operations.terms()))
+        run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms()))
 
 
 def test_the_advice_helps_who_has_a_new_keyring(

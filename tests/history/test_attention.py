@@ -14,7 +14,7 @@ import pytest
 
 from factorywager.audit import writing
 from factorywager.cli.main import main
-from factorywager.health.attention import AttentionReason, attention, is_use, unused
+from factorywager.health.attention import AttentionReason, find_attention_items, find_unused, is_use
 from factorywager.model import Info, Ref
 from factorywager.stores.vault import entries
 
@@ -37,7 +37,7 @@ def test_the_most_urgent_comes_first() -> None:
         _info("governed"),
     ]
     free, governed = Ref(SERVICE, "free"), Ref(SERVICE, "governed")
-    found = attention(
+    found = find_attention_items(
         infos,
         NOW,
         due={governed: "it is due"},
@@ -64,14 +64,14 @@ def test_only_a_program_that_uses_a_value_makes_it_used() -> None:
     infos = [_info(name) for name in ("read", "cached", "examined", "listed", "before")] + [_info("new", NOW)]
     records = [("get", "", "read"), ("cached", "", "cached"), ("get_many", "scan", "examined"), ("list", "", "listed")]
     used = [Ref(SERVICE, name) for op, command, name in records if is_use(op, command)]
-    found = unused(infos, used, SINCE, reaches=True)
+    found = find_unused(infos, used, SINCE, reaches=True)
     assert found is not None
     assert {ref.name for ref in found} == {"examined", "listed", "before"}
 
 
 def test_a_young_log_says_nothing_of_what_is_unused() -> None:
-    assert unused([_info("token")], [Ref(SERVICE, "other")], SINCE, reaches=False) is None
-    assert unused([_info("token")], [Ref(SERVICE, "token")], SINCE, reaches=False) == {}
+    assert find_unused([_info("token")], [Ref(SERVICE, "other")], SINCE, reaches=False) is None
+    assert find_unused([_info("token")], [Ref(SERVICE, "token")], SINCE, reaches=False) == {}
 
 
 @pytest.mark.external  # git

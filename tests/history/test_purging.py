@@ -10,12 +10,12 @@ import pytest
 
 from factorywager import Secrets
 from factorywager.cli.main import main
-from factorywager.entries.purging import ROOMS, purge
+from factorywager.entries.purging import JOURNAL_KINDS, purge
 from factorywager.errors import ConflictError, DeadlineError, NotFoundError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Codec, Stage
-from factorywager.ledger.records import Records, Room
+from factorywager.ledger.records import JournalKind, JournalReader
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.model.stored_format import StoredFormat
@@ -40,9 +40,9 @@ def begin(secrets: Secrets) -> Begin:
     """Has a room keep something, as a migration or a rotation does."""
 
     def write(room: str, item: dict[str, object], kept: str, stage: Stage = Stage.DONE) -> None:
-        raw = Room(room, "run", Codec(StoredFormat("a run", 1), dict[str, object], dict[str, object]))
-        records = Records.of(secrets.operations, raw)
-        ledger = run(records.hold())
+        raw = JournalKind(room, "run", Codec(StoredFormat("a run", 1), dict[str, object], dict[str, object]))
+        records = JournalReader.of(secrets.operations, raw)
+        ledger = run(records.open_writer())
         journal = run(ledger.begin([item], {"old/0": Secret(kept)}, NOW))
         run(ledger.reach(journal, stage))
         ledger.close()
@@ -52,8 +52,8 @@ def begin(secrets: Secrets) -> Begin:
 
 
 def _journals(secrets: Secrets, room: str) -> int:
-    (known,) = [each for each in ROOMS if each.name == room]
-    records = Records.of(secrets.operations, known)
+    (known,) = [each for each in JOURNAL_KINDS if each.name == room]
+    records = JournalReader.of(secrets.operations, known)
     try:
         return len(run(records.journals()))
     finally:
@@ -85,7 +85,7 @@ def test_versions_and_records_go_and_those_of_other_entries_stay(secrets: Secret
     begin("rotations", _rotated("other"), "another")
     (header,) = Path(records_home("rotations", "vault")).glob("vault.header")
     before = header.read_bytes()
-    rehearsed = run(purge(secrets.operations, TOKEN, rehearsing=True))
+    rehearsed = run(purge(secrets.operations, TOKEN, dry_run=True))
     assert (secrets.get("token"), _journals(secrets, "rotations")) == ("made-up-two", 3)
     assert run(purge(secrets.operations, TOKEN)) == rehearsed == (2, {"rotations": 2})
     assert secrets.versions("token") == []
@@ -107,8 +107,8 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     """The next call must find by the values what has kept them."""
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
-    (known,) = [each for each in ROOMS if each.name == "rotations"]
-    rotating = run(Records.of(secrets.operations, known).hold())
+    (known,) = [each for each in JOURNAL_KINDS if each.name == "rotations"]
+    rotating = run(JournalReader.of(secrets.operations, known).open_writer())
     with pytest.raises(DeadlineError, match="another rotation did not finish"):
         run(purge(secrets.operations.until(Deadline(1)), TOKEN))
     rotating.close()

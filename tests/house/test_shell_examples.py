@@ -13,8 +13,8 @@ from typing import Final
 import pytest
 
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.reader import split
-from factorywager.cli.registry import FAMILIES, NAMES, load
+from factorywager.cli.reader import split_command_line
+from factorywager.cli.registry import FAMILIES, NAMES, load_command
 from harness.parts import require
 
 ROOT = Path(__file__).parents[2]
@@ -185,11 +185,11 @@ def _command_lines() -> list[object]:
 def test_a_command_line_in_the_prose_can_be_typed(span: str) -> None:
     """Its command and its options exist; what stands for something (NAME, …) is taken as it is."""
     words = [word for word in span.replace("…", "").split()[1:] if word not in ("|", ">")]
-    line = split([word.strip("'\"") for word in words])
+    line = split_command_line([word.strip("'\"") for word in words])
     if line.command in ("help", "") or line.command in FAMILIES:
         return
     assert line.command in NAMES
-    fields = (*CommonOptions.FIELDS, *load(line.command).Options.FIELDS)
+    fields = (*CommonOptions.FIELDS, *load_command(line.command).Options.FIELDS)
     known = {flag for field in fields for flag in field.flags}
     ours = takewhile(lambda word: word != "--", line.arguments)
     assert {word.partition("=")[0] for word in ours if word.startswith("--")} <= known | {"--help"}

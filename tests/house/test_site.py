@@ -12,7 +12,7 @@ import pytest
 
 import factorywager
 from factorywager.formats import registry as formats
-from factorywager.tools.registry import SET_UP
+from factorywager.tools.registry import INTEGRATION_TOOLS
 
 ROOT = Path(__file__).parents[2]
 
@@ -46,5 +46,5 @@ def _rows(page: str) -> str:
 
 def test_each_tool_and_each_format_has_its_row() -> None:
     tools, files = _rows("tools.md"), _rows("formats.md")
-    assert [name for name in SET_UP if f"`{name}`" not in tools] == []
+    assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in tools] == []
     assert [name for name in formats.NAMES if f"`{name}`" not in files] == []

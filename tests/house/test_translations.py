@@ -17,7 +17,7 @@ from jeepney.low_level import Endianness, Header, HeaderFields, Message, Message
 from factorywager import errors
 from factorywager.errors import StoreError
 from factorywager.stores.aws import translate as aws
-from factorywager.stores.aws.answers import parsed
+from factorywager.stores.aws.answers import parse_response
 from factorywager.stores.azure import translate as azure
 from factorywager.stores.conjur import translate as conjur
 from factorywager.stores.credential_manager import translate as windows
@@ -28,11 +28,11 @@ from factorywager.stores.keychain import translate as macos
 from factorywager.stores.kubernetes import translate as kubernetes
 from factorywager.stores.onepassword import translate as onepassword
 from factorywager.stores.openbao import translate as openbao
-from factorywager.stores.openbao.answers import OpenBaoAnswer
-from factorywager.stores.rest import Answer
+from factorywager.stores.openbao.answers import OpenBaoResponse
+from factorywager.stores.rest import RestResponse
 from factorywager.stores.secret_service import translate as dbus
 from factorywager.stores.vault import translate as vault
-from factorywager.transports.bus.wire.received import Received
+from factorywager.transports.bus.wire.received import IncomingMessage
 
 ROOMS = Path(dbus.__file__).parents[1]
 
@@ -84,7 +84,7 @@ STORES = {
     "keychain": Native(
         "keychain",
         macos.translate,
-        {code: meaning.error for code, meaning in macos.MEANINGS.items()},
+        {code: meaning.error for code, meaning in macos.ERROR_SPECS.items()},
         -1,
     ),
     "credential_manager": Native(
@@ -117,7 +117,7 @@ STORES = {
     ),
     "openbao": Native(
         "openbao",
-        lambda answer: openbao.translate(OpenBaoAnswer(answer[0], {"errors": list(answer[1:])})),
+        lambda answer: openbao.translate(OpenBaoResponse(answer[0], {"errors": list(answer[1:])})),
         {
             (403, "permission denied"): errors.AccessDeniedError,
             (404, 'no handler for route "x"'): errors.UnavailableError,
@@ -150,7 +150,7 @@ STORES = {
     ),
     "azure": Native(
         "azure",
-        lambda answer: azure.translate(Answer(*answer, {})),
+        lambda answer: azure.translate(RestResponse(*answer, {})),
         {
             (401, "Unauthorized"): errors.AuthenticationError,
             (403, "Forbidden"): errors.AccessDeniedError,
@@ -163,7 +163,7 @@ STORES = {
     ),
     "onepassword": Native(
         "onepassword",
-        lambda status: onepassword.translate(Answer(status, str(status), {})),
+        lambda status: onepassword.translate(RestResponse(status, str(status), {})),
         {
             401: errors.AuthenticationError,
             403: errors.AccessDeniedError,
@@ -177,7 +177,7 @@ STORES = {
     ),
     "conjur": Native(
         "conjur",
-        lambda status: conjur.translate(Answer(status, str(status), {})),
+        lambda status: conjur.translate(RestResponse(status, str(status), {})),
         {
             401: errors.AuthenticationError,
             403: errors.AccessDeniedError,
@@ -191,7 +191,7 @@ STORES = {
     ),
     "google": Native(
         "gcp",
-        lambda answer: google.translate(Answer(*answer, {})),
+        lambda answer: google.translate(RestResponse(*answer, {})),
         {
             (401, "UNAUTHENTICATED"): errors.AuthenticationError,
             (403, "PERMISSION_DENIED"): errors.AccessDeniedError,
@@ -203,7 +203,7 @@ STORES = {
     ),
     "doppler": Native(
         "doppler",
-        lambda status: doppler.translate(Answer(status, str(status), {})),
+        lambda status: doppler.translate(RestResponse(status, str(status), {})),
         {
             401: errors.AuthenticationError,
             403: errors.AccessDeniedError,
@@ -216,7 +216,7 @@ STORES = {
     ),
     "infisical": Native(
         "infisical",
-        lambda status: infisical.translate(Answer(status, str(status), {})),
+        lambda status: infisical.translate(RestResponse(status, str(status), {})),
         {
             401: errors.AuthenticationError,
             403: errors.AccessDeniedError,
@@ -229,9 +229,11 @@ STORES = {
     ),
     "aws": Native(
         "aws",
-        lambda kind: aws.translate(parsed(400, f'{{"__type": "{kind}"}}'.encode()), "secretsmanager:GetSecretValue"),
+        lambda kind: aws.translate(
+            parse_response(400, f'{{"__type": "{kind}"}}'.encode()), "secretsmanager:GetSecretValue"
+        ),
         {
-            **dict.fromkeys(sorted(aws.UNKNOWN), errors.AuthenticationError),
+            **dict.fromkeys(sorted(aws.INVALID_CREDENTIAL_ERRORS), errors.AuthenticationError),
             "AccessDeniedException": errors.AccessDeniedError,
             "AccessDenied": errors.AccessDeniedError,
             "DecryptionFailure": errors.AccessDeniedError,
@@ -324,4 +326,4 @@ def test_a_reply_s_error_is_acted_upon(name: str, kind: type[Exception]) -> None
     fields = {HeaderFields.reply_serial: 7, HeaderFields.error_name: name, HeaderFields.signature: "s"}
     header = Header(Endianness.little, MessageType.error, MessageFlag.no_reply_expected, 1, -1, 1, fields)
     with pytest.raises(kind):
-        dbus.checked(Received(Message(header, ("Some words.",)).serialise()))
+        dbus.check_reply(IncomingMessage(Message(header, ("Some words.",)).serialise()))

@@ -16,7 +16,7 @@ from factorywager import (
     blocking,
     secrets,
 )
-from factorywager.model.several import Several
+from factorywager.model.several import PartialValues
 
 
 def blocking_facade(own: Secrets) -> None:
@@ -27,8 +27,8 @@ def blocking_facade(own: Secrets) -> None:
     assert_type(own.exists("com.example", "token"), bool)
     assert_type(own.safe_get("com.example", "token"), str | None)
     assert_type(own.list(), list[Info])
-    assert_type(own.get_many("com.example"), Several[str])
-    assert_type(own.get_many("com.example", ["a"]), Several[str])
+    assert_type(own.get_many("com.example"), PartialValues[str])
+    assert_type(own.get_many("com.example", ["a"]), PartialValues[str])
     assert_type(own.get_or_create("com.example", "token", lambda: "made"), str)
     assert_type(own.versions("com.example", "token"), list[Version])
     assert_type(own.get_version("com.example", "token", number=1), str | None)
@@ -56,7 +56,7 @@ async def asynchronous_facade(own: AsyncSecrets) -> None:
     assert_type(await own.exists("com.example", "token"), bool)
     assert_type(await own.safe_get("com.example", "token"), str | None)
     assert_type(await own.list(), list[Info])
-    assert_type(await own.get_many("com.example"), Several[str])
+    assert_type(await own.get_many("com.example"), PartialValues[str])
     assert_type(await own.get_or_create("com.example", "token", lambda: "made"), str)
     assert_type(await own.get_or_create("com.example", "token", _made), str)
     assert_type(await own.versions("com.example", "token"), list[Version])
@@ -101,9 +101,9 @@ def bound_facade(own: Secrets) -> None:
     assert_type(own.get_or_create("token", lambda: "made"), str)
     assert_type(own.get_or_create({"name": "token", "make": lambda: Secret("made")}), str)
     assert_type(own.get_or_create({"name": "token"}, make=lambda: "made"), str)
-    assert_type(own.get_many(), Several[str])
-    assert_type(own.get_many(["a", "b"]), Several[str])
-    assert_type(own.get_many(names=(name for name in "ab")), Several[str])
+    assert_type(own.get_many(), PartialValues[str])
+    assert_type(own.get_many(["a", "b"]), PartialValues[str])
+    assert_type(own.get_many(names=(name for name in "ab")), PartialValues[str])
     own.set_many({"token": "value"})
     own.set_many(values={"token": Secret("value")})
     assert_type(own.versions("token"), list[Version])

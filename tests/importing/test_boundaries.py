@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports.files.exchange import _give
+from factorywager.transports.files.exchange import _set_owner
 from harness.command_line import CommandLine
 
 from .workshop import NEXT, OTHER, SECRET, commit, import_files, read_manifest, run_env, write
@@ -131,9 +131,9 @@ def test_a_file_that_all_may_write_can_change_its_owner(monkeypatch: pytest.Monk
     own = os.stat(".")
     if mode == 0o644:
         with pytest.raises(PermissionError):
-            _give(0, own, own.st_uid + 1, own.st_gid, mode)
+            _set_owner(0, own, own.st_uid + 1, own.st_gid, mode)
     else:
-        _give(0, own, own.st_uid + 1, own.st_gid, mode)
+        _set_owner(0, own, own.st_uid + 1, own.st_gid, mode)
 
 
 @needs_root

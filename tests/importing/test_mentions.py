@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.migration.importing.detection import tree
-from factorywager.migration.importing.readers import Survey
+from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.migration.starts import find_start_command
 from harness.command_line import CommandLine
 
@@ -24,7 +24,7 @@ TOKEN = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
 
 def list_mentions(top: Path, files: Mapping[str, str], file: str = ".env") -> list[str]:
     write_files(top, {file: "API_TOKEN=made-up\n", **files})
-    found = Survey(str(top)).find_mentions(str(top / file))
+    found = RepositorySurvey(str(top)).find_mentions(str(top / file))
     return [f"{os.path.relpath(each.path, top)}:{each.line}" for each in found]
 
 
@@ -90,9 +90,9 @@ def test_a_mention_belongs_to_the_nearest_file(tmp_path: Path) -> None:
 def test_the_files_are_read_once_for_all_apps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     apps = {f"app{index}/{name}": "cat .env" for index in range(30) for name in (".env", "a.sh")}
     write_files(tmp_path, apps)
-    reads, read_found = [], tree.read_found
-    monkeypatch.setattr(tree, "read_found", lambda path, limit: reads.append(path) or read_found(path, limit))
-    survey = Survey(str(tmp_path))
+    reads, read_found = [], tree.read_regular_file
+    monkeypatch.setattr(tree, "read_regular_file", lambda path, limit: reads.append(path) or read_found(path, limit))
+    survey = RepositorySurvey(str(tmp_path))
     assert [len(survey.find_mentions(path)) for path in survey.files] == [1] * 30
     assert len(reads) <= 2 * 30
 

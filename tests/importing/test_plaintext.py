@@ -8,11 +8,11 @@ from contextlib import chdir
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.formats.classification import suspect
+from factorywager.formats.classification import find_suspicion
 from factorywager.migration.importing.plaintext import list_plaintext_warnings
 from factorywager.project.dotenv.file_names import is_example
 from factorywager.project.dotenv.header import HEADER, add_header, remove_header
-from factorywager.project.dotenv.layout import Layout
+from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.manifest.compiled import DotenvTable
 from harness.command_line import CommandLine
 from importing.workshop import NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write
@@ -28,7 +28,7 @@ def list_warnings(command: CommandLine) -> list[str]:
     folder, manifest = str(command.directory), read_manifest(command)
     table = DotenvTable(folder)._replace(variables=list(manifest["secrets"]), **manifest["dotenv"])
     with chdir(folder):
-        return run(list_plaintext_warnings(Layout(table, folder)))
+        return run(list_plaintext_warnings(DotenvLayout(table, folder)))
 
 
 @pytest.mark.parametrize(
@@ -51,7 +51,7 @@ def list_warnings(command: CommandLine) -> list[str]:
     ],
 )
 def test_a_secret_is_detected(line: str) -> None:
-    assert suspect(*line.split("=", 1)) is not None
+    assert find_suspicion(*line.split("=", 1)) is not None
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_a_secret_is_detected(line: str) -> None:
     ],
 )
 def test_a_setting_is_not(line: str) -> None:
-    assert suspect(*line.split("=", 1)) is None
+    assert find_suspicion(*line.split("=", 1)) is None
 
 
 def test_samples_are_known_by_their_names() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.migration.importing.detection import tree
-from factorywager.migration.importing.readers import Reader, Survey, is_project_folder
+from factorywager.migration.importing.readers import DotenvReader, RepositorySurvey, is_project_folder
 from factorywager.project.dotenv.loaders import LOADERS, RUNNERS
 
 
@@ -25,9 +25,9 @@ def write_files(top: Path, files: Mapping[str, str]) -> None:
         (top / name).write_text(text)
 
 
-def find_readers(top: Path, files: Mapping[str, str], file: str = ".env") -> list[Reader]:
+def find_readers(top: Path, files: Mapping[str, str], file: str = ".env") -> list[DotenvReader]:
     write_files(top, {file: "API_TOKEN=made-up\n", **files})
-    readers = Survey(str(top)).find_readers(str(top / file))
+    readers = RepositorySurvey(str(top)).find_readers(str(top / file))
     assert all(reader.loader in (*LOADERS, *RUNNERS) and Path(reader.evidence).is_file() for reader in readers)
     return readers
 
@@ -38,7 +38,7 @@ def find_loaders(top: Path, files: Mapping[str, str], file: str = ".env") -> str
 
 def list_caveats(top: Path) -> list[str]:
     """Those that concern the file's line, whatever its form."""
-    caveats = Survey(str(top)).find_caveats(str(top / ".env"))
+    caveats = RepositorySurvey(str(top)).find_caveats(str(top / ".env"))
     return [each.text for each in caveats if re.match(each.references, "API_TOKEN=made-up")]
 
 
@@ -169,7 +169,7 @@ def test_a_loader_reads_only_its_own_files(tmp_path: Path, name: str, text: str,
     write_files(
         tmp_path, {**dict.fromkeys(names, ""), "a/package.json": "{}", "b/package.json": "{}", f"a/{name}": text}
     )
-    survey = Survey(str(tmp_path))
+    survey = RepositorySurvey(str(tmp_path))
     assert " ".join(each for each in names if survey.find_readers(str(tmp_path / each))) == read
 
 
@@ -250,7 +250,7 @@ def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, s
 )
 def test_what_reads_the_file_beside_a_loader_is_named(tmp_path: Path, name: str, text: str) -> None:
     assert find_loaders(tmp_path, {"bun.lock": "", name: text}) == "bun"
-    assert Survey(str(tmp_path)).find_mentions(str(tmp_path / ".env")) == [(str(tmp_path / name), 1)]
+    assert RepositorySurvey(str(tmp_path)).find_mentions(str(tmp_path / ".env")) == [(str(tmp_path / name), 1)]
 
 
 @pytest.mark.parametrize(
@@ -273,7 +273,7 @@ def test_the_walk_skips_what_is_not_the_project(tmp_path: Path) -> None:
     names = ["node_modules/a/.env", "nested/.git", "nested/.env", "py/pyvenv.cfg", "py/.env", "app/.env.example"]
     write_files(tmp_path, dict.fromkeys(names, ""))
     (tmp_path / "loop").symlink_to(".")
-    assert Survey(str(tmp_path)).files == [str(tmp_path / "app/.env.example")]
+    assert RepositorySurvey(str(tmp_path)).files == [str(tmp_path / "app/.env.example")]
 
 
 def test_a_fifo_does_not_block_the_search(tmp_path: Path) -> None:
@@ -285,7 +285,7 @@ def test_a_fifo_does_not_block_the_search(tmp_path: Path) -> None:
 def test_the_limit_cuts_off_the_deepest_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tree, "MAX_ENTRIES", 4)
     write_files(tmp_path, dict.fromkeys([".env", "a/.env", "a/b/.env"], ""))
-    assert Survey(str(tmp_path)).files == [str(tmp_path / ".env"), str(tmp_path / "a/.env")]
+    assert RepositorySurvey(str(tmp_path)).files == [str(tmp_path / ".env"), str(tmp_path / "a/.env")]
 
 
 def test_a_project_folder_has_a_dependency_manifest(tmp_path: Path) -> None:

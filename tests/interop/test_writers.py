@@ -277,11 +277,11 @@ def test_an_item_that_became_another_is_neither_read_nor_deleted(daemon: GnomeKe
 def test_a_value_that_changed_after_the_plan_is_not_removed(daemon: GnomeKeyring, operations: Operations) -> None:
     theirs = GoKeyring(daemon.bus)
     theirs.set(SERVICE, "token", "old")
-    steps = blocking.run(adopt.plan(operations, blocking.run(operations.list_foreign(SERVICE))))
+    steps = blocking.run(adopt.plan_adoptions(operations, blocking.run(operations.list_foreign(SERVICE))))
     theirs.set(SERVICE, "token", "new")
     done: dict[str, bool] = {}
     with pytest.raises(ConflictError, match="was not removed"):
-        blocking.run(adopt.apply(operations, steps, done, remove=True))
+        blocking.run(adopt.apply_adoptions(operations, steps, done, remove=True))
     assert done == {}
     assert theirs.get(SERVICE, "token") == "new"
 
@@ -294,8 +294,10 @@ def test_in_asyncio(daemon: GnomeKeyring) -> None:
     async def main() -> str | None:
         operations = Operations(SecretServiceStore(), interactive=False)
         try:
-            steps = await asynchronous.run(adopt.plan(operations, await asynchronous.run(operations.list_foreign())))
-            await asynchronous.run(adopt.apply(operations, steps, {}, remove=True))
+            steps = await asynchronous.run(
+                adopt.plan_adoptions(operations, await asynchronous.run(operations.list_foreign()))
+            )
+            await asynchronous.run(adopt.apply_adoptions(operations, steps, {}, remove=True))
             assert await asynchronous.run(operations.list_foreign()) == []
             value = await asynchronous.run(operations.require(steps[0].entry.ref))
             return value.reveal()

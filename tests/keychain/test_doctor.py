@@ -16,7 +16,7 @@ from factorywager.flow.blocking import run
 from factorywager.model.settings import Settings
 from factorywager.stores.abilities import Diagnosis
 from factorywager.stores.keychain.store import KeychainStore
-from factorywager.stores.provider import BUILT_IN, works_here
+from factorywager.stores.provider import BUILT_IN, is_supported
 from factorywager.stores.registry import open_store
 from factorywager.stores.store import Terms
 from harness.keychain import KeychainDouble
@@ -141,4 +141,4 @@ def test_the_sealed_vault_keeps_its_one_entry_in_the_keychain(mac: KeychainDoubl
 def test_every_platform_has_one_store_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
     for platform in ("linux", "darwin", "win32"):
         monkeypatch.setattr(sys, "platform", platform)
-        assert len([provider for provider in BUILT_IN if provider.native and works_here(provider)]) == 1
+        assert len([provider for provider in BUILT_IN if provider.native and is_supported(provider)]) == 1

@@ -18,10 +18,10 @@ _PROLOGUE = """
 import ctypes, sys
 from ctypes import byref, c_void_p
 from factorywager.stores.keychain.frameworks import load
-from factorywager.stores.keychain.pool import Pool
+from factorywager.stores.keychain.pool import ReleasePool
 ctypes.CDLL(sys.argv[2]).double_open(sys.argv[3].encode(), b"made-up")
 frameworks = load(sys.argv[1], sys.argv[2])
-cf, sec, constant, pool = frameworks.cf, frameworks.sec, frameworks.constant, Pool(frameworks)
+cf, sec, constant, pool = frameworks.cf, frameworks.sec, frameworks.constant, ReleasePool(frameworks)
 entry = {
     constant("kSecClass"): constant("kSecClassGenericPassword"),
     constant("kSecAttrService"): pool.text("s"),

@@ -19,7 +19,7 @@ from factorywager.errors import (
     StoreError,
     UnavailableError,
 )
-from factorywager.stores.keychain.translate import MEANINGS
+from factorywager.stores.keychain.translate import ERROR_SPECS
 from harness.caller import Caller, in_threads
 from harness.keychain import OURSELVES, KeychainDouble
 from harness.process import eventually
@@ -227,7 +227,7 @@ def test_every_status_of_every_function_is_an_error_and_changes_nothing(
 ) -> None:
     secrets = Secrets(keychain.open(), interactive=False)
     secrets.set(SERVICE, "token", "one")
-    for status, meaning in MEANINGS.items():
+    for status, meaning in ERROR_SPECS.items():
         if (function, status) in ANSWERS or status == -25293:  # see above for what that means without a dialog
             continue
         keychain.set(failing=function, status=status)

@@ -19,7 +19,7 @@ from factorywager.errors import (
     TooLongError,
     UnavailableError,
 )
-from factorywager.stores.keychain.translate import MEANINGS, translate
+from factorywager.stores.keychain.translate import ERROR_SPECS, translate
 
 # Bun's codes, and what semantics says of the others.
 KNOWN = {
@@ -50,7 +50,7 @@ def test_a_status_means(status: int, kind: type[StoreError]) -> None:
     assert type(translate(status)) is kind
 
 
-@pytest.mark.parametrize("status", MEANINGS)
+@pytest.mark.parametrize("status", ERROR_SPECS)
 def test_every_meaning_is_whole(status: int) -> None:
     error = translate(status, "words of the system")
     assert (error.store, error.native) == ("keychain", status)

@@ -21,8 +21,8 @@ from cryptography.hazmat.primitives.serialization import (
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.model.fields import InvalidError
-from factorywager.project.kinds.registry import KINDS, SpecificationError, read
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.kinds.registry import KINDS, TypeSpecificationError, parse_type
 from harness.parts import require
 
 
@@ -109,18 +109,18 @@ WRONG: list[tuple[Any, str, str]] = [
 
 @pytest.mark.parametrize(("type_", "text", "value"), RIGHT)
 def test_a_value_of_its_type(type_: Any, text: str, value: object) -> None:
-    assert read(type_).convert(text) == (text if value is None else value)
+    assert parse_type(type_).convert(text) == (text if value is None else value)
 
 
 @pytest.mark.parametrize(("type_", "text", "message"), WRONG)
 def test_a_value_that_is_not(type_: Any, text: str, message: str) -> None:
-    with pytest.raises(InvalidError, match=message.replace("(", r"\(")):
-        read(type_).convert(text)
+    with pytest.raises(InvalidValueError, match=message.replace("(", r"\(")):
+        parse_type(type_).convert(text)
 
 
 def test_a_regex_that_python_warns_about_is_accepted_silently(recwarn: pytest.WarningsRecorder) -> None:
     for text in ("[[a]b", "(x|([a&&b]))"):
-        assert read("regex").convert(text).pattern == text
+        assert parse_type("regex").convert(text).pattern == text
     assert not recwarn.list
 
 
@@ -136,8 +136,8 @@ def test_every_type_is_tried_with_right_and_wrong_values() -> None:
 def test_no_message_shows_a_part_of_the_value(name: str, text: str) -> None:
     message = ""
     try:
-        read({name: {"values": ["only"]}} if name == "enum" else name).convert(text)
-    except InvalidError as error:
+        parse_type({name: {"values": ["only"]}} if name == "enum" else name).convert(text)
+    except InvalidValueError as error:
         message = str(error)
     assert not any(text[at : at + 4] in message for at in range(len(text) - 3))
 
@@ -150,8 +150,8 @@ def test_no_message_shows_a_part_of_the_value(name: str, text: str) -> None:
     )
 )
 def test_any_specification_is_a_type_or_a_specification_error(specification: object) -> None:
-    with suppress(SpecificationError):
-        read(specification)
+    with suppress(TypeSpecificationError):
+        parse_type(specification)
 
 
 _KEYS = [
@@ -171,15 +171,15 @@ def test_the_private_keys_that_openssl_writes(key: Any, form: PrivateFormat, loc
         return  # ssh-keygen writes these, below
     encryption = BestAvailableEncryption(b"made-up") if locked else NoEncryption()
     text = key.private_bytes(Encoding.PEM, form, encryption).decode()
-    assert read({"pem": {"kind": "private-key"}}).convert(text) == text
-    assert read("pem").convert(text.replace("\n", "\r\n"))
-    with pytest.raises(InvalidError, match="must contain a PEM certificate"):
-        read({"pem": {"kind": "certificate"}}).convert(text)
+    assert parse_type({"pem": {"kind": "private-key"}}).convert(text) == text
+    assert parse_type("pem").convert(text.replace("\n", "\r\n"))
+    with pytest.raises(InvalidValueError, match="must contain a PEM certificate"):
+        parse_type({"pem": {"kind": "certificate"}}).convert(text)
     for damaged in (text.replace("-----END", "-----AND"), text[: len(text) // 2], text.replace("\n", "", 1)):
-        with pytest.raises(InvalidError):
-            read("pem").convert(damaged)
+        with pytest.raises(InvalidValueError):
+            parse_type("pem").convert(damaged)
     public = key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
-    assert read({"pem": {"kind": "public-key"}}).convert(public) == public
+    assert parse_type({"pem": {"kind": "public-key"}}).convert(public) == public
 
 
 @pytest.mark.long
@@ -192,11 +192,11 @@ def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_pa
         ["ssh-keygen", "-q", "-t", algorithm, "-N", passphrase, "-C", "a comment", "-f", file], check=True, timeout=60
     )
     for path in (file, file.with_suffix(".pub")):
-        assert read("ssh-key").convert(path.read_text())
+        assert parse_type("ssh-key").convert(path.read_text())
     kind, text, comment = file.with_suffix(".pub").read_text().split(maxsplit=2)
     for damaged in (f"ssh-dss {text} {comment}", f"{kind} {text[8:]}", f"{kind}{text}", "made up"):
-        with pytest.raises(InvalidError):
-            read("ssh-key").convert(damaged)
+        with pytest.raises(InvalidValueError):
+            parse_type("ssh-key").convert(damaged)
 
 
 @pytest.mark.parametrize(
@@ -219,7 +219,7 @@ def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_pa
 def test_a_wrong_type_is_an_error_that_says_where(
     specification: object, message: str, path: tuple[str, ...], near: str | None
 ) -> None:
-    with pytest.raises(SpecificationError, match=message) as caught:
-        read(specification)
+    with pytest.raises(TypeSpecificationError, match=message) as caught:
+        parse_type(specification)
     assert caught.value.path == path
     assert caught.value.near == near

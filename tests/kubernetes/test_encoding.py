@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.stores.kubernetes.names import key_of, object_of, read
+from factorywager.stores.kubernetes.names import decode_name, encode_key, encode_object_name
 
 NAMES = ["shop", "com.example.shop", "Shop", "fw-shop", "a/b", "ü", "-", "a..b", ".", "..", "x" * 140]
 
 
 @pytest.mark.parametrize("text", NAMES)
 def test_names_come_back(text: str) -> None:
-    assert read(object_of(text)) == text
-    assert read(key_of(text)) == text
+    assert decode_name(encode_object_name(text)) == text
+    assert decode_name(encode_key(text)) == text

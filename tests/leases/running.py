@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from factorywager.flow import Flow
-from factorywager.transports.http import Http
+from factorywager.transports.http import HttpRequest
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -31,7 +31,7 @@ def running(command: CommandLine, script: str) -> Iterator[Process]:
 def first_request(flow: Flow[Any]) -> str:
     """The first request over HTTP, which is not sent: nothing but this process takes part."""
     request = next(flow)
-    while not isinstance(request, Http):
+    while not isinstance(request, HttpRequest):
         request = flow.send(request.perform())
     flow.close()
     return repr(request)

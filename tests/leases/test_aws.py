@@ -23,8 +23,8 @@ import pytest
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, FactoryWagerError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
-from factorywager.leases.aws import AwsLender
-from factorywager.leases.lease import Auth
+from factorywager.leases.aws import AwsLeaseIssuer
+from factorywager.leases.lease import AuthLookup
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.aws import REGION, Moto
@@ -62,8 +62,8 @@ def answering(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., WebServ
         server.stop()
 
 
-def obtained(auth: Auth | None = None, **means: Any) -> tuple[dict[str, str], float | None]:
-    lender, terms = AwsLender(means, os.environ, auth), Terms(Deadline(PATIENCE), False)
+def obtained(auth: AuthLookup | None = None, **means: Any) -> tuple[dict[str, str], float | None]:
+    lender, terms = AwsLeaseIssuer(means, os.environ, auth), Terms(Deadline(PATIENCE), False)
     try:
         granted = run(lender.obtain(run(lender.begin(terms)), terms))
         return {name: value.reveal() for name, value in granted.values.items()}, granted.seconds

@@ -14,7 +14,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError
 from factorywager.flow import Deadline
-from factorywager.leases.azure import AzureLender
+from factorywager.leases.azure import AzureLeaseIssuer
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.azure import CLIENT, PASSWORD, TENANT, TOKEN, Entra, refused_login
@@ -149,11 +149,11 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
 
 def test_nobody_but_azure_is_asked() -> None:
     terms = Terms(Deadline(PATIENCE), False)
-    asked = first_request(AzureLender({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
+    asked = first_request(AzureLeaseIssuer({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
     assert asked == "<POST request to login.microsoftonline.com>"
     elsewhere = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": "http://login.example.test"}
     with pytest.raises(ArgumentValueError, match="does not use TLS"):
-        first_request(AzureLender({"resource": RESOURCE}, elsewhere).obtain(Secret("0"), terms))
+        first_request(AzureLeaseIssuer({"resource": RESOURCE}, elsewhere).obtain(Secret("0"), terms))
 
 
 @pytest.mark.long

@@ -13,8 +13,8 @@ from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow import Deadline, Flow, Pause
 from factorywager.flow.blocking import run
 from factorywager.leases import github as module
-from factorywager.leases.github import GitHubLender, api_of, private_key
-from factorywager.leases.lease import Granted, UnrevokedError
+from factorywager.leases.github import GitHubLeaseIssuer, get_api_url, load_private_key
+from factorywager.leases.lease import LeaseGrant, UnrevokedError
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
@@ -73,14 +73,14 @@ class User:
     def __init__(self, apps: GitHubApps, number: int | None = 0, **changes: Any) -> None:
         self._number = number
         known = {"app": CLIENT, "account": "acme", "server": apps.url, **changes}
-        self.lender = GitHubLender(known, {}, self._auth)
+        self.lender = GitHubLeaseIssuer(known, {}, self._auth)
 
     def _auth(self, name: str, deadline: Deadline) -> Flow[Secret | None]:
         yield from ()
         assert name == "key"
         return None if self._number is None else Secret(pem(key_of(self._number)))
 
-    def obtain(self) -> Granted:
+    def obtain(self) -> LeaseGrant:
         terms = Terms(Deadline(PATIENCE), False)
         return run(self.lender.obtain(run(self.lender.begin(terms)), terms))
 
@@ -173,7 +173,7 @@ def test_private_keys_as_people_save_them(form: str) -> None:
     saved = [text, text.replace("\n", "\r\n"), text.rstrip(), _one_line(text), f'"{_one_line(text)}"', f"\ufeff{text}"]
     saved.append(text.replace("\n", " "))
     numbers = key_of(0).private_numbers()
-    assert [private_key(Secret(each)).private_numbers() == numbers for each in saved] == [True] * len(saved)
+    assert [load_private_key(Secret(each)).private_numbers() == numbers for each in saved] == [True] * len(saved)
 
 
 _ENCRYPTED = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-----END RSA PRIVATE KEY-----\n"
@@ -184,7 +184,7 @@ _ENCRYPTED = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-
 )
 def test_what_is_no_private_key_is_reported(saved: str) -> None:
     with pytest.raises(ArgumentValueError, match="GitHub App private key") as caught:
-        private_key(Secret(saved))
+        load_private_key(Secret(saved))
     assert "fw set github-app" in str(caught.value.hint)
     assert "made" not in f"{caught.value}"
 
@@ -250,13 +250,13 @@ def test_a_new_token_that_is_not_known_everywhere_is_revoked(apps: GitHubApps, m
 
 
 def test_a_token_that_has_ended_is_no_failure(apps: GitHubApps, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "_SETTLES", 0)
+    monkeypatch.setattr(module, "_PROPAGATION_DELAY", 0)
     user = User(apps)
     granted = user.obtain()
     user.revoke(granted.key)
     user.revoke(granted.key)
     asked = len(apps.requests)
-    monkeypatch.setattr(module, "_LASTS", 0)
+    monkeypatch.setattr(module, "_TOKEN_LIFETIME", 0)
     user.revoke(granted.key)
     assert len(apps.requests) == asked
 
@@ -279,9 +279,9 @@ def test_a_run_that_was_killed_before_its_record_may_have_left_a_token(apps: Git
     ],
 )
 def test_each_server_has_its_own_address(server: str, api: str) -> None:
-    assert api_of(server) == api
+    assert get_api_url(server) == api
 
 
 def test_a_server_without_tls_is_not_used() -> None:
     with pytest.raises(ArgumentValueError, match="does not use TLS"):
-        api_of("http://github.example.test")
+        get_api_url("http://github.example.test")

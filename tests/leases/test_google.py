@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError
 from factorywager.flow import Deadline
-from factorywager.leases.google import GoogleLender
+from factorywager.leases.google import GoogleLeaseIssuer
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
@@ -145,12 +145,12 @@ def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, ser
 def test_nobody_but_google_is_asked() -> None:
     """The login is a token here, so that google-auth has nothing to do."""
     terms, login = Terms(Deadline(PATIENCE), False), {VARIABLE: TOKEN}
-    lender = GoogleLender({"account": ACCOUNT}, login)
+    lender = GoogleLeaseIssuer({"account": ACCOUNT}, login)
     asked = first_request(lender.obtain(Secret("0"), terms))
     assert asked == "<POST request to iamcredentials.googleapis.com>"
     elsewhere = {**login, "CLOUDSDK_API_ENDPOINT_OVERRIDES_IAMCREDENTIALS": "http://tokens.example.test"}
     with pytest.raises(ArgumentValueError, match="does not use TLS"):
-        first_request(GoogleLender({"account": ACCOUNT}, elsewhere).obtain(Secret("0"), terms))
+        first_request(GoogleLeaseIssuer({"account": ACCOUNT}, elsewhere).obtain(Secret("0"), terms))
 
 
 @pytest.mark.long

@@ -14,7 +14,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.leases import kubernetes
-from factorywager.leases.kubernetes import KubernetesLender
+from factorywager.leases.kubernetes import KubernetesLeaseIssuer
 from factorywager.leases.lease import UnrevokedError
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
@@ -133,13 +133,13 @@ def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Pat
 
 def test_the_cluster_decides_how_long_a_token_lasts(cluster: Namespace) -> None:
     """The server is started with a limit of two hours."""
-    lender = KubernetesLender({**ACCOUNT, "duration": 86400}, os.environ)
+    lender = KubernetesLeaseIssuer({**ACCOUNT, "duration": 86400}, os.environ)
     key = run(lender.begin(_terms()))
     granted = run(lender.obtain(key, _terms()))
     assert granted.seconds is not None
     assert 7100 < granted.seconds <= 7200
     assert run(lender.renew(granted.key, _terms())) is None
-    run(KubernetesLender({}, os.environ).revoke(key, _terms()))  # as the next run does if this one was killed
+    run(KubernetesLeaseIssuer({}, os.environ).revoke(key, _terms()))  # as the next run does if this one was killed
     _wait_until_revoked(cluster, granted.values["token"].reveal())
     run(lender.revoke(granted.key, _terms()))
 
@@ -148,14 +148,14 @@ def test_a_wrong_clock_does_not_end_a_token(cluster: Namespace, monkeypatch: pyt
     """`run --watch` would restart its command again and again for a new one."""
     ahead = SimpleNamespace(time=lambda: time.time() + 7200)
     monkeypatch.setattr(kubernetes, "time", ahead)
-    lender = KubernetesLender(ACCOUNT, os.environ)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     assert granted.seconds == 3600
 
 
 def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespace) -> None:
     cluster.log_in(_TOKENS)
-    lender = KubernetesLender(ACCOUNT, os.environ)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     with pytest.raises(UnrevokedError):
         run(lender.revoke(granted.key, _terms()))
@@ -163,7 +163,7 @@ def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespac
 
 
 def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> None:
-    lender = KubernetesLender(ACCOUNT, os.environ)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     key = json.loads(granted.key.reveal())
     cluster.server.call("DELETE", f"{cluster.path}/secrets/{key['name']}")
@@ -196,7 +196,7 @@ def test_a_refusal_says_what_to_do(
 ) -> None:
     if restricted:
         cluster.log_in({"secrets": "create"})
-    lender = KubernetesLender(known, os.environ)
+    lender = KubernetesLeaseIssuer(known, os.environ)
     with pytest.raises(FactoryWagerError, match=said) as caught:
         run(lender.obtain(run(lender.begin(_terms())), _terms()))
     assert hint in str(caught.value.hint)
@@ -204,14 +204,14 @@ def test_a_refusal_says_what_to_do(
 
 def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
     cluster.log_in({**_TOKENS, "secrets": "create"})
-    lender = KubernetesLender(ACCOUNT, os.environ)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     with pytest.raises(FactoryWagerError, match="permission denied to delete Secrets in namespace shop-"):
         run(lender.revoke(granted.key, _terms()))
 
 
 def test_a_cluster_that_is_away(gateway: Gateway) -> None:
-    lender = KubernetesLender(ACCOUNT, os.environ)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     key = run(lender.begin(_terms()))
     gateway.faults.append(refusal(503, "ServiceUnavailable"))
     with pytest.raises(FactoryWagerError, match="temporarily unavailable"):

@@ -15,10 +15,10 @@ from factorywager import leases as room
 from factorywager.errors import AccessDeniedError, DeadlineError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.leases.lease import Lease
-from factorywager.leases.leases import Leases
-from factorywager.leases.openbao import UNATTENDED, OpenBao, means
-from factorywager.leases.register import Register
+from factorywager.leases.lease import LeaseRecord
+from factorywager.leases.leases import LeaseManager
+from factorywager.leases.openbao import TOKEN_TTL, OpenBaoLeaseIssuer, build_openbao_config
+from factorywager.leases.register import LeaseLedger
 from factorywager.operations import Operations
 from factorywager.running.lease_renewal import LeaseRenewal
 from factorywager.stores.store import Terms
@@ -37,10 +37,12 @@ class Shop:
     def __init__(self, lending: Lending, home: Path) -> None:
         self.lending = lending
         self.environment = {"BAO_ADDR": lending.server.address, "BAO_TOKEN": lending.token}
-        self.lease = Lease("database", "shop", "openbao", means("database/creds/shop", self.environment))
+        self.lease = LeaseRecord(
+            "database", "shop", "openbao", build_openbao_config("database/creds/shop", self.environment)
+        )
         self.operations = Operations(VaultStore(home), timeout=60)
         self.reports: list[str] = []
-        self.leases = Leases(self.operations, self.environment, self.reports.append)
+        self.leases = LeaseManager(self.operations, self.environment, self.reports.append)
         self.ahead = 0.0
 
     def now(self) -> float:
@@ -64,7 +66,7 @@ def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
     shop = Shop(lending, tmp_path / "home")
     monkeypatch.setattr(module, "_now", shop.now)
     yield shop
-    run(shop.leases.give_back())
+    run(shop.leases.revoke_all())
     shop.operations.close()
 
 
@@ -74,7 +76,7 @@ def test_it_is_renewed_beside_the_command(shop: Shop) -> None:
     assert shop.obtain() == login
     run(shop.leases.renew())
     assert not shop.renewed()
-    shop.ahead = UNATTENDED / 2 + 1
+    shop.ahead = TOKEN_TTL / 2 + 1
     renewal = LeaseRenewal(shop.leases)
     renewal.begin()
     eventually(shop.renewed, "the lease is renewed")
@@ -89,8 +91,8 @@ def test_a_clock_that_is_put_back_delays_no_renewal(shop: Shop, monkeypatch: pyt
     shop.obtain()
     with monkeypatch.context() as wrong:
         wrong.setattr(time, "time", lambda: 0.0)
-        shop.ahead = UNATTENDED / 2 + 1
-        assert shop.leases.pause() == 0
+        shop.ahead = TOKEN_TTL / 2 + 1
+        assert shop.leases.seconds_until_renewal() == 0
         run(shop.leases.renew())
     assert shop.renewed()
 
@@ -98,12 +100,12 @@ def test_a_clock_that_is_put_back_delays_no_renewal(shop: Shop, monkeypatch: pyt
 @pytest.mark.long
 def test_what_cannot_be_renewed_is_reported_once_before_its_end(shop: Shop) -> None:
     shop.obtain()
-    (journal,) = run(Register(shop.operations, shop.environment).open())
-    run(Register(shop.operations, shop.environment).revoke(journal, shop.operations.terms()))
-    shop.ahead = UNATTENDED / 2 + 1
+    (journal,) = run(LeaseLedger(shop.operations, shop.environment).list_open())
+    run(LeaseLedger(shop.operations, shop.environment).revoke(journal, shop.operations.terms()))
+    shop.ahead = TOKEN_TTL / 2 + 1
     run(shop.leases.renew())
     assert shop.reports == []  # there is time for another try
-    for shop.ahead in (UNATTENDED - 5, UNATTENDED + 5):
+    for shop.ahead in (TOKEN_TTL - 5, TOKEN_TTL + 5):
         run(shop.leases.renew())
     (report,) = shop.reports
     assert "restart the command" in report
@@ -111,7 +113,7 @@ def test_what_cannot_be_renewed_is_reported_once_before_its_end(shop: Shop) -> N
 
 @pytest.mark.long
 def test_a_database_that_is_away_is_not_waited_for_without_end(shop: Shop) -> None:
-    lender = OpenBao(means("database/creds/away", shop.environment), shop.environment)
+    lender = OpenBaoLeaseIssuer(build_openbao_config("database/creds/away", shop.environment), shop.environment)
     key = run(lender.begin(shop.operations.terms()))
     with pytest.raises(DeadlineError, match="database/creds/away") as caught:
         run(lender.obtain(key, Terms(Deadline(1), False)))
@@ -127,7 +129,7 @@ def _killed_at(shop: Shop, line: int) -> bool:
     def work() -> None:
         die_at_line(line, room)
         shop.obtain()
-        run(shop.leases.give_back())
+        run(shop.leases.revoke_all())
 
     ended = status_of(fork(work))
     assert ended in (0, -9)
@@ -138,7 +140,10 @@ def _loses_none(shop: Shop, lines: Iterable[int]) -> None:
     killed = 0
     for line in lines:
         killed += _killed_at(shop, line)
-        failed = [failure for _, failure in run(Register(shop.operations, os.environ).clean(shop.operations.terms()))]
+        failed = [
+            failure
+            for _, failure in run(LeaseLedger(shop.operations, os.environ).revoke_orphaned(shop.operations.terms()))
+        ]
         assert failed == [None] * len(failed)
         shop.lending.are_gone()
     assert killed
@@ -161,7 +166,7 @@ def test_a_batch_token_cannot_begin_a_lease(lending: Lending) -> None:
     lending.server.api("PUT", "sys/policies/acl/batch", policy)
     made = lending.server.api("POST", "auth/token/create", {"type": "batch", "policies": ["batch"]})[1]
     environment = {"BAO_ADDR": lending.server.address, "BAO_TOKEN": made["auth"]["client_token"]}
-    lender = OpenBao(means("database/creds/shop", environment), environment)
+    lender = OpenBaoLeaseIssuer(build_openbao_config("database/creds/shop", environment), environment)
     with pytest.raises(AccessDeniedError, match="batch token") as caught:
         run(lender.begin(Terms(Deadline(PATIENCE), False)))
     assert "token_type=service" in caught.value.hint

@@ -10,17 +10,17 @@ import pytest
 
 from factorywager.errors import UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.leases.lease import ROOM as LEASES
-from factorywager.ledger.journal import Codec, Journal, Stage, decoded, decoded_item, encoded, encoded_item
-from factorywager.ledger.records import SERVICE, Records, Room
+from factorywager.leases.lease import JOURNAL_KIND as LEASES
+from factorywager.ledger.journal import Codec, Journal, Stage, decode_item, decode_journal, encode_item, encode_journal
+from factorywager.ledger.records import SERVICE, JournalKind, JournalReader
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
-from factorywager.rotation.rotated import ROOM as ROTATIONS
+from factorywager.rotation.rotated import JOURNAL_KIND as ROTATIONS
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.applied import ROOM as SYNCS
+from factorywager.sync.applied import JOURNAL_KIND as SYNCS
 from factorywager.tools.integrations.integrations import INTEGRATIONS
 
 ROOMS = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS, LEASES)
@@ -49,20 +49,20 @@ THIRD = Codec(
 )
 
 
-def records_of(codec: Codec[Any]) -> Records[Any]:
+def records_of(codec: Codec[Any]) -> JournalReader[Any]:
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
-    return Records.of(operations, Room("trials", "trial", codec))
+    return JournalReader.of(operations, JournalKind("trials", "trial", codec))
 
 
 def test_items_of_an_earlier_form_are_converted() -> None:
-    ledger = run(records_of(FIRST).hold())
+    ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one"), First("two"), First("three")], {}, NOW))
-    run(ledger.advance(run(ledger.journals())[0], 2, First("third")))
+    run(ledger.update_item(run(ledger.journals())[0], 2, First("third")))
     ledger.close()
-    ledger = run(records_of(THIRD).hold())
+    ledger = run(records_of(THIRD).open_writer())
     (journal,) = run(ledger.journals())
     assert journal.items == (Third("one", False), Third("two", False), Third("third", False))
-    run(ledger.advance(journal, 1, Third("two", True)))
+    run(ledger.update_item(journal, 1, Third("two", True)))
     ledger.close()
     assert run(records_of(THIRD).journals())[0].items == (
         Third("one", False),
@@ -77,18 +77,18 @@ def test_items_of_an_earlier_form_are_converted() -> None:
 
 
 def test_a_run_is_written_in_the_latest_form_when_it_gets_on() -> None:
-    ledger = run(records_of(FIRST).hold())
+    ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one")], {}, NOW))
     ledger.close()
-    ledger = run(records_of(THIRD).hold())
+    ledger = run(records_of(THIRD).open_writer())
     run(ledger.reach(run(ledger.journals())[0], Stage.DONE))
     assert run(ledger.journals())[0].items == (Third("one", False),)
     ledger.close()
 
 
-@pytest.mark.parametrize("act", [Records.journals, Records.hold])
-def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[Records[Any]], Any]) -> None:
-    ledger = run(records_of(FIRST).hold())
+@pytest.mark.parametrize("act", [JournalReader.journals, JournalReader.open_writer])
+def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[JournalReader[Any]], Any]) -> None:
+    ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one")], {}, NOW))
     run(ledger.records.vault.set(Ref(SERVICE, "format"), Secret("2"), ledger.records.terms(), Options()))
     ledger.close()
@@ -97,11 +97,11 @@ def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[R
 
 
 @pytest.mark.parametrize("room", ROOMS, ids=lambda room: room.name)
-def test_every_room_refuses_the_items_of_a_later_version(room: Room[Any]) -> None:
+def test_every_room_refuses_the_items_of_a_later_version(room: JournalKind[Any]) -> None:
     form = room.codec.form
     later = room.codec._replace(form=form._replace(number=form.number + 1), encode=lambda item: item)
     said = f"^{form.what}: written by a newer version of factorywager"
     with pytest.raises(UnavailableError, match=said):
-        decoded(encoded(Journal("1", NOW, NOW, Stage.DONE, ({"new": 1},)), later), room.codec)
+        decode_journal(encode_journal(Journal("1", NOW, NOW, Stage.DONE, ({"new": 1},)), later), room.codec)
     with pytest.raises(UnavailableError, match=said):
-        decoded_item(encoded_item({"new": 1}, later), room.codec)
+        decode_item(encode_item({"new": 1}, later), room.codec)

@@ -11,13 +11,13 @@ import pytest
 
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Moving
-from factorywager.ledger.records import Records
+from factorywager.ledger.journal import HomeRelocation
+from factorywager.ledger.records import JournalReader
 from factorywager.operations import Operations
 from factorywager.stores.store import Terms
-from factorywager.stores.vault.entries import Entries
+from factorywager.stores.vault.entries import VaultEntries
 from factorywager.stores.vault.store import VaultStore
-from factorywager.tools.integrations.integrations import INTEGRATIONS, IntegratedFile
+from factorywager.tools.integrations.integrations import INTEGRATIONS, IntegrationRecord
 from harness.command_line import CommandLine
 
 _NPMRC = "//registry.npmjs.org/:_authToken=npm_made0up0000000000000000000000000000\n"
@@ -66,17 +66,17 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
 
 def test_a_run_is_found_although_nobody_knows_where_the_home_was(own_environment: None) -> None:
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
-    ledger = run(Records.of(operations, INTEGRATIONS).hold())
-    journal = run(ledger.begin([IntegratedFile("npm", "/made-up", False)], {}, 1_800_000_000))
+    ledger = run(JournalReader.of(operations, INTEGRATIONS).open_writer())
+    journal = run(ledger.begin([IntegrationRecord("npm", "/made-up", False)], {}, 1_800_000_000))
 
-    def damage(entries: Entries) -> None:
+    def damage(entries: VaultEntries) -> None:
         entries._engine.execute("update versions set sealed = zeroblob(40) where name like '%/kept/home'")
 
     terms = Terms(Deadline(30), False)
     run(ledger.records.vault.access.write(damage, terms))
     (found,) = run(ledger.journals())
     assert found == journal
-    assert run(ledger.records.moving(found))("/made-up") == "/made-up"
+    assert run(ledger.records.read_relocation(found))("/made-up") == "/made-up"
     ledger.close()
 
 
@@ -85,13 +85,13 @@ def test_a_copy_of_the_home_is_the_one_that_is_meant(tmp_path: Path) -> None:
     for home in ("old", "new"):
         (tmp_path / home).mkdir()
         (tmp_path / home / "file").touch()
-    way = Moving(str(tmp_path / "old"), str(tmp_path / "new"))
+    way = HomeRelocation(str(tmp_path / "old"), str(tmp_path / "new"))
     assert way(str(tmp_path / "old/file")) == str(tmp_path / "new/file")
 
 
 def test_a_file_that_is_still_there_is_the_one_that_is_meant(tmp_path: Path) -> None:
     """`HOME` is another one for a moment, as with sudo."""
-    way = Moving(str(tmp_path), "/made-up")
+    way = HomeRelocation(str(tmp_path), "/made-up")
     (tmp_path / "there").touch()
     assert way(str(tmp_path / "there")) == str(tmp_path / "there")
     assert way(str(tmp_path / "gone")) == "/made-up/gone"

@@ -19,8 +19,8 @@ from factorywager import ledger
 from factorywager.errors import DeadlineError
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.ledger.ledger import KEPT
-from factorywager.ledger.records import Records
+from factorywager.ledger.ledger import UNDO_SECONDS
+from factorywager.ledger.records import JournalReader
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations, checked
 from factorywager.stores.vault.store import VaultStore
@@ -79,8 +79,8 @@ class Rotation:
     def operations(self) -> Operations:
         return Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
 
-    def records(self, operations: Operations) -> Records[Any]:
-        return Records(run(operations.serving(operations.terms())), self.page.ROOM, operations.terms)
+    def records(self, operations: Operations) -> JournalReader[Any]:
+        return JournalReader(run(operations.serving(operations.terms())), self.page.ROOM, operations.terms)
 
     def rotate(self) -> None:
         operations = self.operations()
@@ -147,9 +147,9 @@ def test_killed_at_many_lines(rotation: Rotation, undo: bool) -> None:
 def test_an_item_is_read_as_it_last_advanced(rotation: Rotation) -> None:
     operations = rotation.operations()
     records = rotation.records(operations)
-    held = run(records.hold())
+    held = run(records.open_writer())
     journal = run(held.begin([rotation.page.Login("a", "minted"), rotation.page.Login("b", "minted")], {}, NOW))
-    run(held.advance(journal, 1, rotation.page.Login("b", "installing")))
+    run(held.update_item(journal, 1, rotation.page.Login("b", "installing")))
     assert [item.state for item in run(records.journals())[0].items] == ["minted", "installing"]
     held.close()
 
@@ -166,11 +166,11 @@ def test_one_process_at_a_time_and_old_runs_are_swept(rotation: Rotation) -> Non
     rotation.rotate()
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=0.2)
     records = rotation.records(operations)
-    held = run(records.hold())
+    held = run(records.open_writer())
     with pytest.raises(DeadlineError, match="another rotation did not finish"):
-        run(rotation.records(operations).hold())
-    (old,) = run(held.sweep(NOW + KEPT))  # after a long time without a run, the clock may be far ahead
-    new = run(held.begin(old.items, {}, NOW + KEPT))
-    assert len(run(held.sweep(NOW + KEPT - 1))) == 2
-    assert [each.identity for each in run(held.sweep(NOW + KEPT))] == [new.identity]
+        run(rotation.records(operations).open_writer())
+    (old,) = run(held.drop_expired(NOW + UNDO_SECONDS))  # after a long time without a run, the clock may be far ahead
+    new = run(held.begin(old.items, {}, NOW + UNDO_SECONDS))
+    assert len(run(held.drop_expired(NOW + UNDO_SECONDS - 1))) == 2
+    assert [each.identity for each in run(held.drop_expired(NOW + UNDO_SECONDS))] == [new.identity]
     held.close()

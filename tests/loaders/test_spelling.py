@@ -1,4 +1,4 @@
-"""`read_spelling` and `protect_value` against the real loaders, with many values in one file."""
+"""`parse_written_value` and `escape_for_loaders` against the real loaders, with many values in one file."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.migration.importing.spelling import read_spelling, reads_line
-from factorywager.project.dotenv.loaders import LOADERS, protect_value
+from factorywager.migration.importing.spelling import parse_written_value, reads_line
+from factorywager.project.dotenv.loaders import LOADERS, escape_for_loaders
 from harness.loaders import PROBES
 
 # Harmless if a faulty rule lets a shell see them: no piece names a program or redirects output.
@@ -75,7 +75,7 @@ def _list_probes(*, expanding: bool = False) -> list[object]:
 def test_common_spellings_are_read(syntax: str) -> None:
     loader = next(each for each in LOADERS.values() if each.syntax == syntax)
     wanted = {written: value for written, value, syntaxes in COMMON if syntax in syntaxes}
-    assert {written: read_spelling(loader, written) for written in wanted} == wanted
+    assert {written: parse_written_value(loader, written) for written in wanted} == wanted
 
 
 @pytest.mark.external
@@ -90,7 +90,7 @@ def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> Non
     claims = {
         (start, written, rest): value
         for start, written, rest in shapes
-        if reads_line(loader, start.format("V"), rest) and (value := read_spelling(loader, written)) is not None
+        if reads_line(loader, start.format("V"), rest) and (value := parse_written_value(loader, written)) is not None
     }
     assert len(claims) > COUNT / 10
     lines = {f"V{at}": shape for at, shape in enumerate(claims)}
@@ -108,7 +108,7 @@ def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: P
     loader = LOADERS[probe.row]
     plain = [" two  words ", '"quoted"', "'quoted'", "`x`", "a #b#c", "a\\nb\\", "one\ntwo\r\n", JSON, "encrypted:q"]
     dollars = [] if loader.name in ("dotenv-cli", "make") else ["pa$word9", "a$$b$", "${HOME}", BCRYPT, DJANGO]
-    texts = {value: protect_value(value, [loader]) for value in [*plain, *dollars, PEM, *_draw_texts(COUNT // 4)]}
+    texts = {value: escape_for_loaders(value, [loader]) for value in [*plain, *dollars, PEM, *_draw_texts(COUNT // 4)]}
     assert [value for value in plain + dollars if texts[value] is None] == []
     values = {f"V{at}": value for at, value in enumerate(texts) if texts[value] is not None}
     (tmp_path / ".env").write_text("".join(f"{key}=${{FW_{key}_7F3A9C1E}}\n" for key in values))
@@ -119,7 +119,7 @@ def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: P
 
 
 def test_loaders_that_need_different_texts_have_none_in_common() -> None:
-    assert protect_value("pa$word", [LOADERS["next"], LOADERS["vite"]]) == "pa\\$word"
-    assert protect_value("pa$word", [LOADERS["next"], LOADERS["compose"]]) is None
-    assert protect_value("password", [LOADERS["next"], LOADERS["compose"]]) == "password"
-    assert protect_value("pa$word", []) == "pa$word"
+    assert escape_for_loaders("pa$word", [LOADERS["next"], LOADERS["vite"]]) == "pa\\$word"
+    assert escape_for_loaders("pa$word", [LOADERS["next"], LOADERS["compose"]]) is None
+    assert escape_for_loaders("password", [LOADERS["next"], LOADERS["compose"]]) == "password"
+    assert escape_for_loaders("pa$word", []) == "pa$word"

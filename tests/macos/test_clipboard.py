@@ -9,7 +9,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from factorywager.entries.clipboard import macos
-from factorywager.entries.clipboard.keeper import Mark
+from factorywager.entries.clipboard.keeper import ValueFingerprint
 from factorywager.errors import PlatformError
 from factorywager.model import Secret
 from harness.pasteboard import TEXT, Pasteboard, compile_appkit
@@ -44,7 +44,7 @@ def test_a_copy_is_concealed_and_cleared_later(mac: Mac, tmp_path: Path) -> None
 
 
 def test_it_holds_the_value_until_other_text_is_copied(pasteboard: Pasteboard) -> None:
-    clipboard, mark = macos.MacClipboard(), Mark(Secret(VALUE))
+    clipboard, mark = macos.MacClipboard(), ValueFingerprint(Secret(VALUE))
     clipboard.put(Secret(VALUE))
     assert clipboard.holds(mark)
     pasteboard.copy_text(VALUE)

@@ -15,7 +15,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.vault.engine import VaultEngine
-from factorywager.transports.files.writing import write_over
+from factorywager.transports.files.writing import write_atomically
 from harness.macos import F_FULLFSYNC
 
 
@@ -37,14 +37,14 @@ def _record_flushes(monkeypatch: pytest.MonkeyPatch, failure: int | None = None)
 
 def test_a_file_and_its_folder_are_fully_flushed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     calls = _record_flushes(monkeypatch)
-    write_over(str(tmp_path / "file"), b"new", 0o600)
+    write_atomically(str(tmp_path / "file"), b"new", 0o600)
     assert calls == ["full", "full"]
 
 
 @pytest.mark.parametrize("code", [errno.ENOTSUP, errno.EINVAL, errno.ENOTTY])
 def test_a_file_system_without_it_gets_fsync(code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     calls = _record_flushes(monkeypatch, code)
-    write_over(str(tmp_path / "file"), b"new", 0o600)
+    write_atomically(str(tmp_path / "file"), b"new", 0o600)
     assert calls == ["full", "fsync"] * 2
 
 
@@ -53,7 +53,7 @@ def test_a_failed_flush_keeps_the_old_file(code: int, tmp_path: Path, monkeypatc
     (tmp_path / "file").write_text("old")
     _record_flushes(monkeypatch, code)
     with pytest.raises(FactoryWagerError):
-        write_over(str(tmp_path / "file"), b"new", 0o600)
+        write_atomically(str(tmp_path / "file"), b"new", 0o600)
     assert (tmp_path / "file").read_text() == "old"
 
 

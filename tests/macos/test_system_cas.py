@@ -13,7 +13,7 @@ import pytest
 from factorywager.transports import system_cas
 from factorywager.transports.database_tls.context import create_tls_context
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.http_network import trust
+from factorywager.transports.http_network import load_trusted_cas
 from harness.web_server import Authority
 
 Connect = Callable[[str | None], ssl.SSLContext]
@@ -46,7 +46,7 @@ def connect(request: pytest.FixtureRequest) -> Connect:
         if request.param == "database":
             return create_tls_context(TlsPolicy(TlsMode.VERIFY_FULL, ca))
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        trust(context, ca)
+        load_trusted_cas(context, ca)
         return context
 
     return create_context

@@ -9,30 +9,32 @@ import tomllib
 import jsonschema
 import pytest
 
-from factorywager.project.manifest.compiled import Manifest, SourceLink
+from factorywager.project.manifest.compiled import ChainItem, Manifest
 from factorywager.project.manifest.effective import compile_files
-from factorywager.project.manifest.merging import Layer, Role
-from factorywager.project.manifest.problem import Problem
-from factorywager.project.manifest.schema import schema
-from factorywager.project.manifest.tree import ValueTree, parse
+from factorywager.project.manifest.merging import LayerRole, ManifestLayer
+from factorywager.project.manifest.problem import ManifestProblem
+from factorywager.project.manifest.schema import build_manifest_schema
+from factorywager.project.manifest.tree import ValueTree, parse_manifest
 from harness.manifest_page import EXAMPLE
 from harness.repeats import often
 
 _VERSION = (1, 4, 0)
 
 
-def _compiled(*files: tuple[str, Role, str], named: tuple[str, ...] = ()) -> tuple[Manifest | None, list[Problem]]:
+def _compiled(
+    *files: tuple[str, LayerRole, str], named: tuple[str, ...] = ()
+) -> tuple[Manifest | None, list[ManifestProblem]]:
     layers = []
     for name, role, text in files:
-        tree = parse(text.encode(), name)
-        if isinstance(tree, Problem):
+        tree = parse_manifest(text.encode(), name)
+        if isinstance(tree, ManifestProblem):
             return None, [tree]
-        layers.append(Layer(tree, role))
+        layers.append(ManifestLayer(tree, role))
     return compile_files(layers, named, _VERSION)
 
 
-def _manifest(*files: tuple[str, Role, str] | str, named: tuple[str, ...] = ()) -> Manifest:
-    whole: list[tuple[str, Role, str]] = [
+def _manifest(*files: tuple[str, LayerRole, str] | str, named: tuple[str, ...] = ()) -> Manifest:
+    whole: list[tuple[str, LayerRole, str]] = [
         ("factorywager.toml", "project", f) if isinstance(f, str) else f for f in files
     ]
     manifest, problems = _compiled(*whole, named=named)
@@ -50,8 +52,8 @@ def test_a_profile_wins_over_the_declaration_and_inherits_values_of_others() -> 
     manifest = _manifest(EXAMPLE, named=("prod",))
     assert manifest.services == ["shop-api/prod", "shop-api"]
     assert manifest.declarations["DB_HOST"].default == "db.internal"
-    assert manifest.declarations["DB_PASSWORD"].chain == [SourceLink("env"), SourceLink("openbao")]
-    assert manifest.declarations["OTP"].chain == [SourceLink("prompt")]
+    assert manifest.declarations["DB_PASSWORD"].chain == [ChainItem("env"), ChainItem("openbao")]
+    assert manifest.declarations["OTP"].chain == [ChainItem("prompt")]
     assert manifest.declarations["STRIPE_KEY"].delivery == "get"
     assert manifest.needs_reason
     assert not _manifest(EXAMPLE, named=("test",)).may_prompt
@@ -117,18 +119,18 @@ def test_a_local_file_personalises_and_weakens_nothing() -> None:
 
 
 def test_a_local_file_removes_what_is_optional() -> None:
-    base: tuple[str, Role, str] = ("f.toml", "project", '[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
+    base: tuple[str, LayerRole, str] = ("f.toml", "project", '[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
     assert not _manifest(base, ("factorywager.local.toml", "local", "[secrets.A]\nabsent = true\n")).declarations
 
 
 def test_a_users_own_file_holds_sources_and_defaults_only() -> None:
-    user: tuple[str, Role, str] = (
+    user: tuple[str, LayerRole, str] = (
         "~/factorywager.toml",
         "user",
         '[defaults]\nchain = ["mine"]\n[sources.mine]\nkind = "command"\ncommand = ["x"]\n',
     )
     manifest = _manifest(user, '[project]\nname = "p"\n[secrets.A]\n')
-    assert manifest.declarations["A"].chain == [SourceLink("mine")]
+    assert manifest.declarations["A"].chain == [ChainItem("mine")]
     _, problems = _compiled(("u", "user", "[secrets.A]\n"), ("f", "project", '[project]\nname = "p"\n'))
     assert [str(problem) for problem in problems] == ["u:1:2: [secrets] is not allowed in your user-level manifest (only [defaults] and [sources] are allowed)"]  # fmt: skip
 
@@ -229,8 +231,8 @@ def test_groups(rule: str, right: list[str], wrong: list[list[str]]) -> None:
 
 
 def test_the_schema_accepts_the_example_and_refuses_what_the_check_refuses() -> None:
-    validator = jsonschema.Draft202012Validator(schema())
-    validator.check_schema(schema())
+    validator = jsonschema.Draft202012Validator(build_manifest_schema())
+    validator.check_schema(build_manifest_schema())
     assert list(validator.iter_errors(tomllib.loads(EXAMPLE))) == []
     for text in ('[project]\nnmae = "p"\n', '[secrets.A]\ntype = "itn"\n', '[secrets.A]\ndeliver = "x"\n', '[secrets]\nA = "x"\n',
                  '[secrets.A]\ntype = { int = { mni = 1 } }\n', '[secrets.A]\nrotate_after = "3"\n', '[secrets.A]\nchain = []\n'):  # fmt: skip
@@ -264,11 +266,11 @@ def _survives(count: int) -> None:
     chance = random.Random(random.random())
     right = 0
     for _ in range(count):
-        tree = parse(_mutated(EXAMPLE, chance), "f.toml")
-        problems = [tree] if isinstance(tree, Problem) else []
+        tree = parse_manifest(_mutated(EXAMPLE, chance), "f.toml")
+        problems = [tree] if isinstance(tree, ManifestProblem) else []
         manifest = None
         if isinstance(tree, ValueTree):
-            manifest, problems = compile_files([Layer(tree)], (), _VERSION)
+            manifest, problems = compile_files([ManifestLayer(tree)], (), _VERSION)
         if manifest is None:
             assert problems
             assert all(problem.place.line >= 1 and problem.place.column >= 1 for problem in problems)
@@ -292,7 +294,7 @@ def test_a_hundred_thousand_mutated_files() -> None:
 
 
 def test_a_file_in_utf_16_is_told_how_it_becomes_text() -> None:
-    found = parse("[project]\n".encode("utf-16"), "f.toml")
-    assert isinstance(found, Problem)
+    found = parse_manifest("[project]\n".encode("utf-16"), "f.toml")
+    assert isinstance(found, ManifestProblem)
     assert "found UTF-16" in str(found)
     assert "iconv -f UTF-16 -t UTF-8" in str(found)

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.manifest.compiled import Manifest, SourceLink
-from factorywager.project.project import load
+from factorywager.project.manifest.compiled import ChainItem, Manifest
+from factorywager.project.project import load_project
 from harness.command_line import CommandLine
 from harness.manifest_page import EXAMPLE, PATH, generated
 from harness.parts import require
@@ -41,22 +41,22 @@ def shop(command: CommandLine) -> CommandLine:
 
 
 def test_the_example_says_what_it_says(shop: CommandLine) -> None:
-    manifest = load(str(shop.directory), [], {}, "1.4.0").manifest
+    manifest = load_project(str(shop.directory), [], {}, "1.4.0").manifest
     assert (manifest.project, manifest.services) == ("shop-api", ["shop-api", "shared"])
     assert manifest.services_of("DB_PASSWORD") == ["shop-api"]
     password, host, tls, gcp, github = (
         manifest.declarations[name] for name in ("DB_PASSWORD", "DB_HOST", "TLS_KEY", "GCP_KEY", "GITHUB_TOKEN")
     )
     assert (password.entry, password.required, password.secret, password.delivery) == ("db-password", True, True, "run")
-    assert password.chain == [SourceLink("store"), SourceLink("env")]
+    assert password.chain == [ChainItem("store"), ChainItem("env")]
     assert (host.secret, host.default, host.type) == (False, "localhost", "host")
     assert tls.entry == "tls/private-key"
     assert tls.file == ("tls.key", 0o400, "TLS_KEY")
     assert gcp.file == ("gcp.json", 0o400, "GOOGLE_APPLICATION_CREDENTIALS")
-    assert github.kept_as == "git:https://github.com"
+    assert github.foreign_entry == "git:https://github.com"
     assert manifest.scopes == {"web": ["DATABASE_URL", "STRIPE_KEY", "TLS_KEY"], "worker": ["DATABASE_URL"]}
     assert manifest.origin("DB_HOST", "default") == ["factorywager.toml:36:1"]
-    assert Manifest(json.loads(json.dumps(manifest.document))).declarations["DB_HOST"].said == host.said
+    assert Manifest(json.loads(json.dumps(manifest.document))).declarations["DB_HOST"].table == host.table
 
 
 def _statuses(shop: CommandLine, *arguments: str) -> dict[str, str]:

@@ -10,10 +10,10 @@ import jsonschema
 import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError
-from factorywager.project.delivery import visible
-from factorywager.project.manifest.schema import schema
+from factorywager.project.delivery import list_deliverable
+from factorywager.project.manifest.schema import build_manifest_schema
 from factorywager.project.manifest_file import ManifestFile
-from factorywager.project.project import Project, load
+from factorywager.project.project import Project, load_project
 
 _HEAD = '[project]\nname = "p"\n[profiles]\nprod = {}\n'
 
@@ -21,7 +21,7 @@ _HEAD = '[project]\nname = "p"\n[profiles]\nprod = {}\n'
 def _project(directory: Path, text: str, *named: str, local: str = "") -> Project:
     (directory / "factorywager.toml").write_text(_HEAD + text)
     (directory / "factorywager.local.toml").write_text(local)
-    return load(str(directory), named, os.environ, "1.4.0")
+    return load_project(str(directory), named, os.environ, "1.4.0")
 
 
 @pytest.fixture(autouse=True)
@@ -70,7 +70,7 @@ def test_a_mistake_has_its_place(tmp_path: Path, text: str, problem: str) -> Non
 
 
 def test_the_schema_knows_the_form_of_a_request() -> None:
-    validator = jsonschema.Draft202012Validator(schema())
+    validator = jsonschema.Draft202012Validator(build_manifest_schema())
     for text, is_right in (
         ("GET api.example.test/a/*?key", True),
         ("https://api.example.test", False),
@@ -83,7 +83,7 @@ def test_the_schema_knows_the_form_of_a_request() -> None:
 def test_what_is_delivered_in_requests_alone_reaches_no_program(tmp_path: Path) -> None:
     text = '[secrets.A]\ndeliver = "broker"\n[secrets.B]\n[secrets.C]\ndeliver = "get"\n'
     manifest = _project(tmp_path, text).manifest
-    reached = {level: visible(manifest, level) for level in ("shell", "run", "broker", "get")}
+    reached = {level: list_deliverable(manifest, level) for level in ("shell", "run", "broker", "get")}
     assert reached == {"shell": [], "run": ["B"], "broker": ["A", "B"], "get": ["B", "C"]}
     with pytest.raises(ArgumentValueError, match="a local manifest cannot loosen 'deliver' for A"):
         _project(tmp_path, text, local='[secrets.A]\ndeliver = "run"\n')
@@ -111,7 +111,7 @@ _NEW = "POST b.test/x"
     ],
 )
 def test_the_first_request_is_added_and_nothing_else_changes(before: str, after: str) -> None:
-    change = ManifestFile("/p/factorywager.toml", (), before.encode()).requesting("A", _NEW)
+    change = ManifestFile("/p/factorywager.toml", (), before.encode()).plan_request_rule("A", _NEW)
     assert change.after.decode() == after
 
 
@@ -130,22 +130,22 @@ def test_the_first_request_is_added_and_nothing_else_changes(before: str, after:
 def test_another_request_is_added_to_the_list(before: str, after: str, key: str) -> None:
     file = ManifestFile("/p/factorywager.toml", (), f"[secrets.A]\n{key} = {before}\n".encode())
     at = f"2:{len(key) - len('requests') + 1}"
-    assert file.requesting("A", _NEW, at).after.decode() == f"[secrets.A]\n{key} = {after}\n"
+    assert file.plan_request_rule("A", _NEW, at).after.decode() == f"[secrets.A]\n{key} = {after}\n"
 
 
 def test_a_rule_is_added_to_a_declaration_of_one_line() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"[secrets]\nA = {}\nB = {}\n")
-    assert file.requesting("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
+    assert file.plan_request_rule("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
 
 
 def test_a_table_without_room_is_left_to_the_user() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
     with pytest.raises(ConflictError, match="cannot edit the file automatically") as caught:
-        file.requesting("A", _NEW)
+        file.plan_request_rule("A", _NEW)
     assert _NEW in (caught.value.hint or "")
 
 
 def test_a_table_of_pyproject_gets_its_request() -> None:
     text = '[tool.factorywager.project]\nname = "p"\n[tool.factorywager.secrets.A]\n[tool.other]\n'
-    change = ManifestFile("/p/pyproject.toml", ("tool", "factorywager"), text.encode()).requesting("A", _NEW)
+    change = ManifestFile("/p/pyproject.toml", ("tool", "factorywager"), text.encode()).plan_request_rule("A", _NEW)
     assert tomllib.loads(change.after.decode())["tool"]["factorywager"]["secrets"] == {"A": {"requests": [_NEW]}}

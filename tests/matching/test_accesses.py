@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from factorywager.detection.login import Login
-from factorywager.matching.accesses import accesses, following, holds, secrets_in
+from factorywager.matching.accesses import apply_secret_change, contains_secret, find_logins, list_contained_secrets
 
 OLD, NEW = "made-up-4711", "made-up-4712"
 
@@ -25,8 +25,8 @@ OLD, NEW = "made-up-4711", "made-up-4712"
 )
 def test_the_same_secret_in_another_form(old: str, text: str) -> None:
     first, last = old.format(OLD), old.format(NEW)
-    assert holds(text.format(OLD), secrets_in(first))
-    assert following(text.format(OLD), first, last) == text.format(NEW)
+    assert contains_secret(text.format(OLD), list_contained_secrets(first))
+    assert apply_secret_change(text.format(OLD), first, last) == text.format(NEW)
 
 
 @pytest.mark.parametrize(
@@ -34,8 +34,8 @@ def test_the_same_secret_in_another_form(old: str, text: str) -> None:
 )
 def test_the_password_of_another_user(text: str) -> None:
     first, last = f"postgresql://app:{OLD}@db/shop", f"postgresql://app:{NEW}@db/shop"
-    assert not holds(text.format(OLD), secrets_in(first))
-    assert following(text.format(OLD), first, last) is None
+    assert not contains_secret(text.format(OLD), list_contained_secrets(first))
+    assert apply_secret_change(text.format(OLD), first, last) is None
 
 
 @pytest.mark.parametrize(
@@ -56,19 +56,19 @@ def test_the_password_of_another_user(text: str) -> None:
     ],
 )
 def test_a_host_name_with_a_port(text: str, hosts: str) -> None:
-    (access,) = accesses(text.format(OLD))
+    (access,) = find_logins(text.format(OLD))
     assert (access.hosts, access.login.password) == (tuple(hosts.split()), OLD)
 
 
 def test_a_password_that_begins_with_a_digit_keeps_its_quotes() -> None:
     text = "USER=app\nPASSWORD='{}'\n"
-    assert following(text.format(OLD), OLD, "7720madeup") == text.format("7720madeup")
+    assert apply_secret_change(text.format(OLD), OLD, "7720madeup") == text.format("7720madeup")
 
 
 def test_a_user_who_takes_turns() -> None:
     text = '{"main": "postgres://a:x-4711@db/shop", "user": "a", "password": "x-4711", "admin_password": "x-4711"}'
-    after = following(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")
+    after = apply_secret_change(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")
     assert after is not None
-    assert {access.login for access in accesses(after)} >= {Login("b", "x-4712")}
+    assert {access.login for access in find_logins(after)} >= {Login("b", "x-4712")}
     assert after.startswith('{"main": "postgres://b:x-4712@db/shop", "user": "b", "password": "x-4712"')
-    assert "x-4711" not in repr(accesses(text))
+    assert "x-4711" not in repr(find_logins(text))

@@ -12,10 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.matching.anchors import Piece
-from factorywager.matching.hidden import SHORTEST, Hidden, hidden
-from factorywager.matching.masker import MakeFinder, Masker, Plain, bracketed
-from factorywager.running.masking import Late, MaskEngine, _filler
+from factorywager.matching.anchors import SearchPattern
+from factorywager.matching.hidden import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
+from factorywager.matching.masker import MakeFinder, Masker, PurePythonFinder, format_mask
+from factorywager.running.masking import LazyEngineFinder, MaskEngine, _make_filler
 from factorywager.testing.samples import ODD_TEXTS
 from harness.encoders import encoded
 from harness.repeats import often
@@ -24,11 +24,11 @@ _ALPHABET = b"abcdeXY \n"
 _END = b"###"  # no value begins with it, so that no beginning of one is cut off
 
 
-def _masker(texts: Sequence[Hidden]) -> Masker:
-    return Masker(texts, Plain)
+def _masker(texts: Sequence[MaskedForm]) -> Masker:
+    return Masker(texts, PurePythonFinder)
 
 
-def _expected(text: bytes, texts: Sequence[Hidden]) -> bytes:
+def _expected(text: bytes, texts: Sequence[MaskedForm]) -> bytes:
     """Every occurrence hidden, those that overlap by one mask: written down once more, over the whole text."""
     spans = []
     for each in texts:
@@ -39,7 +39,7 @@ def _expected(text: bytes, texts: Sequence[Hidden]) -> bytes:
     out, at, masked = b"", 0, 0
     for begin, minus_end, name in sorted(spans):
         if begin >= masked:
-            out += text[at:begin] + bracketed(name)
+            out += text[at:begin] + format_mask(name)
         at = masked = max(masked, -minus_end)
     return out + text[at:]
 
@@ -62,7 +62,7 @@ def _pieces(text: bytes, chance: random.Random) -> list[bytes]:
     return pieces
 
 
-def _values(chance: random.Random) -> list[Hidden]:
+def _values(chance: random.Random) -> list[MaskedForm]:
     """Values that are nested, overlapping, adjacent and of several lines, because the alphabet is small."""
     values = dict.fromkeys(
         bytes(chance.choices(_ALPHABET, k=chance.randint(4, 12))) for _ in range(chance.randint(1, 8))
@@ -70,13 +70,13 @@ def _values(chance: random.Random) -> list[Hidden]:
     return [_literal(value, f"N{at}", chance) for at, value in enumerate(values)]
 
 
-def _literal(value: bytes, name: str, chance: random.Random) -> Hidden:
+def _literal(value: bytes, name: str, chance: random.Random) -> MaskedForm:
     if len(value) < 6 and chance.random() < 0.5:
-        return Hidden(value, name, is_word=True)
-    return Hidden(value, name, chance.choice((0, 0, 0, 1, 2)))
+        return MaskedForm(value, name, is_word=True)
+    return MaskedForm(value, name, chance.choice((0, 0, 0, 1, 2)))
 
 
-def _text(texts: Sequence[Hidden], chance: random.Random) -> bytes:
+def _text(texts: Sequence[MaskedForm], chance: random.Random) -> bytes:
     parts = [
         chance.choice((chance.choice(texts).text, bytes(chance.choices(_ALPHABET, k=chance.randint(0, 9)))))
         for _ in range(chance.randint(1, 20))
@@ -98,7 +98,7 @@ def _holds_for(count: int) -> None:
         seen = _through(with_pauses, pieces, [chance.random() < 0.5 for _ in pieces])
         shown = len(_without_masks(seen)) - len(_without_masks(expected))
         masks = with_pauses.hidden.total()
-        assert 0 <= shown <= masks * (max(each.public for each in texts) + SHORTEST - 1)
+        assert 0 <= shown <= masks * (max(each.public for each in texts) + MIN_MASKED_LENGTH - 1)
         for each in texts:  # a word may stand in a longer one
             assert each.is_word or each.text in expected or each.text not in seen
 
@@ -126,7 +126,7 @@ def test_ten_thousand_random_texts() -> None:
 
 @given(st.data())
 def test_bytes_that_are_no_values_pass_unchanged(data: st.DataObject) -> None:
-    texts = hidden({"TOKEN": b"sk_live_made_up_0123456789", "WORD": b"dev12"})
+    texts = list_masked_forms({"TOKEN": b"sk_live_made_up_0123456789", "WORD": b"dev12"})
     pieces = data.draw(st.lists(st.binary(max_size=40), max_size=8))
     whole = b"".join(pieces)
     if not any(each.text in whole for each in texts):
@@ -157,11 +157,11 @@ def test_bytes_that_are_no_values_pass_unchanged(data: st.DataObject) -> None:
 def test_the_mask_stands_for_the_whole_value(texts: dict[str, bytes], text: bytes, masked: bytes) -> None:
     for size in range(1, len(text) + 1):
         pieces = [text[at : at + size] for at in range(0, len(text), size)]
-        assert _through(_masker(hidden(texts)), pieces, [False] * len(pieces)) == masked
+        assert _through(_masker(list_masked_forms(texts)), pieces, [False] * len(pieces)) == masked
 
 
 def test_a_prompt_is_shown_although_a_value_begins_with_its_last_letter() -> None:
-    masker = _masker(hidden({"A": b"y0123456789", "B": b"sk_live_made_up_0123456789"}))
+    masker = _masker(list_masked_forms({"A": b"y0123456789", "B": b"sk_live_made_up_0123456789"}))
     assert b"".join(masker.feed(b"ready")) == b"read"
     assert masker.holds
     assert b"".join(masker.pause()) == b"y"
@@ -169,7 +169,7 @@ def test_a_prompt_is_shown_although_a_value_begins_with_its_last_letter() -> Non
 
 
 def test_what_anyone_may_see_of_a_value_is_shown_at_a_pause_and_no_more() -> None:
-    masker = _masker(hidden({"URL": b"postgres://app:made-up-password@db"}))
+    masker = _masker(list_masked_forms({"URL": b"postgres://app:made-up-password@db"}))
     assert masker.feed(b"postgres://app:mad") == []
     assert b"".join(masker.pause()) == b"postgres://app:mad"
     assert masker.feed(b"e") == []
@@ -179,7 +179,7 @@ def test_what_anyone_may_see_of_a_value_is_shown_at_a_pause_and_no_more() -> Non
 
 def test_encodings_are_hidden() -> None:
     value = b"p@ss/w+rd=made&up"
-    masker = _masker(hidden({"V": value}))
+    masker = _masker(list_masked_forms({"V": value}))
     for form in (b"p%40ss%2Fw%2Brd%3Dmade%26up", value.hex().encode(), b"cEBzcy93K3JkPW1hZGUmdX"):
         assert form not in b"".join([*masker.feed(b"<" + form + b">"), *masker.pause()])
     assert masker.hidden == {"V": 3}
@@ -187,9 +187,9 @@ def test_encodings_are_hidden() -> None:
 
 def test_what_python_prints_of_a_value_is_hidden() -> None:
     value = "schön \"'\n"
-    masker = _masker(hidden({"V": value.encode()}))
+    masker = _masker(list_masked_forms({"V": value.encode()}))
     for form in (str(value.encode()), repr(value), ascii(value)):
-        assert masker.whole(f"<{form}>".encode()).count(b"[masked:V]") == 1, form
+        assert masker.mask_text(f"<{form}>".encode()).count(b"[masked:V]") == 1, form
 
 
 _ESCAPED = [
@@ -206,8 +206,8 @@ _ESCAPED = [
 
 @pytest.mark.parametrize("written", _ESCAPED)
 def test_an_escaped_value_is_hidden_however_the_stream_is_cut(written: bytes) -> None:
-    values = hidden({"KEY": b"q83+EjRWeJCrze8/NFZ4kKvN7xI0Vg=="})
-    whole = _masker(values).whole(b"<" + written + b">\n")
+    values = list_masked_forms({"KEY": b"q83+EjRWeJCrze8/NFZ4kKvN7xI0Vg=="})
+    whole = _masker(values).mask_text(b"<" + written + b">\n")
     assert whole.count(b"[masked:KEY]") == 1
     assert len(whole) < 40
     for at in range(len(written) + 1):
@@ -219,7 +219,10 @@ def test_a_text_that_python_prints_in_several_lines_is_hidden() -> None:
     phrase = "correct horse & battery <staple>"
     printed = pformat({"a": phrase}, width=20)
     assert printed.count("\n") > 2
-    assert _masker(hidden({"PHRASE": phrase.encode()})).whole(printed.encode()) == b"{'a': '[masked:PHRASE]'}"
+    assert (
+        _masker(list_masked_forms({"PHRASE": phrase.encode()})).mask_text(printed.encode())
+        == b"{'a': '[masked:PHRASE]'}"
+    )
 
 
 @pytest.mark.long
@@ -229,16 +232,16 @@ def test_what_every_program_writes_is_hidden() -> None:
     written = encoded(values)
     missed = []
     for number, value in enumerate(values):
-        masker = _masker(hidden({"VALUE": value.encode()}))
+        masker = _masker(list_masked_forms({"VALUE": value.encode()}))
         for name, texts in written.items():
             # a line that quoted-printable breaks within the only word of a value, and Java's normalized text
             is_other = "quopri" in name or "quoted-printable" in name or name == "java: ASCII URI"
-            if not is_other and b"[masked:VALUE]" not in masker.whole(b"<" + texts[number] + b">"):
+            if not is_other and b"[masked:VALUE]" not in masker.mask_text(b"<" + texts[number] + b">"):
                 missed.append((name, value, texts[number]))
     assert missed == []
 
 
-@pytest.mark.parametrize("make", [MaskEngine, partial(Late, worth=40)], ids=["at once", "after some bytes"])
+@pytest.mark.parametrize("make", [MaskEngine, partial(LazyEngineFinder, worth=40)], ids=["at once", "after some bytes"])
 def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
     chance = random.Random(random.random())
     for _ in range(20):
@@ -249,8 +252,8 @@ def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
 
 
 def test_texts_that_the_engine_has_for_its_speed_are_not_found() -> None:
-    found = MaskEngine([Piece(b"made-up")])
-    assert found(b"made-up" + b"".join(_filler(number).text for number in range(300))) == [(0, 7)]
+    found = MaskEngine([SearchPattern(b"made-up")])
+    assert found(b"made-up" + b"".join(_make_filler(number).text for number in range(300))) == [(0, 7)]
 
 
 _COLORED = {
@@ -266,9 +269,9 @@ _COLORS = re.compile(rb"\x1b\[[0-9;]*m")
 
 @pytest.mark.parametrize("colored", _COLORED.values(), ids=_COLORED)
 def test_a_value_that_colors_interrupt_is_hidden_and_the_colors_stay(colored: bytes) -> None:
-    values = hidden({"KEY": b"abc-4711-xyz", "PIN": b"m0815"})
+    values = list_masked_forms({"KEY": b"abc-4711-xyz", "PIN": b"m0815"})
     text = b"\x1b[31mred\x1b[0m " + colored + b" \x1b[1mm0815\x1b[0m x\x1b[1mm0815 m0815\x1b[0mx\n"
-    whole = _masker(values).whole(text)
+    whole = _masker(values).mask_text(text)
     assert _COLORS.findall(whole) == _COLORS.findall(text)
     assert re.sub(rb"\x1b\[[0-9;]*[mK]|\x1b\(B|\x1b\]8;;\x1b\\", b"", whole).startswith(
         b"red [masked:KEY] [masked:PIN] xm0815 "

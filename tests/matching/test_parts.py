@@ -19,11 +19,11 @@ from dotenv import dotenv_values
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from factorywager.detection.indirect_values import instruction
+from factorywager.detection.indirect_values import describe_indirect_value
 from factorywager.detection.names import is_setting
 from factorywager.errors import ArgumentValueError
-from factorywager.matching.accesses import following
-from factorywager.matching.parts import LONGEST, MOST_MARKS, parts
+from factorywager.matching.accesses import apply_secret_change
+from factorywager.matching.parts import MAX_SEPARATORS, MAX_TEXT_LENGTH, find_secret_parts
 from harness.repeats import often
 
 SECRET = "Vx8Rm2Kq9TzL"
@@ -86,15 +86,15 @@ FORMS = {
 @pytest.mark.parametrize("form", FORMS)
 def test_the_secret_is_found_and_replaced(form: str) -> None:
     text = FORMS[form]
-    found = {part.text for part in parts(text)}
+    found = {part.text for part in find_secret_parts(text)}
     assert SECRET in found
     # whatever holds it may be there too, if that may be a secret itself
     assert all(SECRET in each or base64(SECRET)[:8] in each or SECRET in unpacked(each) for each in found)
-    after = following(text, SECRET, OTHER)
+    after = apply_secret_change(text, SECRET, OTHER)
     assert after is not None
-    assert OTHER in {part.text for part in parts(after)}
-    assert following(after, OTHER, SECRET) == text
-    assert following(text, "another", OTHER) is None
+    assert OTHER in {part.text for part in find_secret_parts(after)}
+    assert apply_secret_change(after, OTHER, SECRET) == text
+    assert apply_secret_change(text, "another", OTHER) is None
 
 
 def unpacked(text: str) -> str:
@@ -115,7 +115,7 @@ def unpacked(text: str) -> str:
     ],
 )
 def test_the_body_of_a_key_wherever_it_stands(text: str) -> None:
-    assert [part.text for part in parts(text)] == [BODY]
+    assert [part.text for part in find_secret_parts(text)] == [BODY]
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ def test_the_body_of_a_key_wherever_it_stands(text: str) -> None:
     ],
 )
 def test_what_the_form_makes_of_a_secret(text: str, secret: str) -> None:
-    assert [part.text for part in parts(text)] == [secret]
+    assert [part.text for part in find_secret_parts(text)] == [secret]
 
 
 @pytest.mark.parametrize(
@@ -162,30 +162,30 @@ def test_what_the_form_makes_of_a_secret(text: str, secret: str) -> None:
     ],
 )
 def test_a_text_without_parts(text: str) -> None:
-    assert parts(text) == []
-    assert parts(text).is_complete
+    assert find_secret_parts(text) == []
+    assert find_secret_parts(text).is_complete
 
 
 def test_only_what_holds_a_secret_shows_it() -> None:
-    (part,) = parts(FORMS["AWS's document for a database"])
+    (part,) = find_secret_parts(FORMS["AWS's document for a database"])
     assert (repr(part), part.name) == ("Part('password')", "password")
     text = FORMS["AWS's document for a database"].encode()
     assert json.loads(text[part.begin : part.end]) == SECRET
-    (named,) = parts(json.dumps({"ghp_0123456789abcdefghijABCDEFGHIJ012345": {"password": SECRET}}))
+    (named,) = find_secret_parts(json.dumps({"ghp_0123456789abcdefghijABCDEFGHIJ012345": {"password": SECRET}}))
     assert "ghp_" not in named.name
 
 
-@pytest.mark.parametrize("text", ['{"password": "' + "x" * LONGEST + '"}', "password=x\n" * MOST_MARKS])
+@pytest.mark.parametrize("text", ['{"password": "' + "x" * MAX_TEXT_LENGTH + '"}', "password=x\n" * MAX_SEPARATORS])
 def test_a_text_that_is_too_large_says_so(text: str) -> None:
-    found = parts(text)
+    found = find_secret_parts(text)
     assert (found, found.is_complete) == ([], False)
 
 
 def test_a_place_that_cannot_hold_a_secret() -> None:
-    (part,) = parts(FORMS["Redis for .NET"])
+    (part,) = find_secret_parts(FORMS["Redis for .NET"])
     with pytest.raises(ArgumentValueError, match="cannot write a value"):
         part.put("a,b")
-    (part,) = parts(KEY)
+    (part,) = find_secret_parts(KEY)
     with pytest.raises(ArgumentValueError, match="cannot be written into the field"):
         part.put("not a key!")
 
@@ -266,9 +266,9 @@ def test_its_own_reader_sees_the_new_secret_and_nothing_else(writer: str, data: 
     write, read = WRITERS[writer]
     plain = st.text("abcdefXYZ0123456789!%+-_.", min_size=8, max_size=30)
     old, new = data.draw(plain.filter(str.isalnum) if writer in SIMPLE else PASSWORDS), data.draw(PASSWORDS)
-    assume(not is_setting(old) and instruction(old) is None)  # a path such as `./key.json` is no secret
+    assume(not is_setting(old) and describe_indirect_value(old) is None)  # a path such as `./key.json` is no secret
     text = write(old)
-    part = next((part for part in parts(text) if part.text == old), None)
+    part = next((part for part in find_secret_parts(text) if part.text == old), None)
     assert part is not None, text
     try:
         after = part.put(new)

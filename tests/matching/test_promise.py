@@ -9,8 +9,8 @@ from typing import Final
 import pytest
 
 from factorywager.matching import notations
-from factorywager.matching.forms import forms
-from factorywager.matching.parts import parts
+from factorywager.matching.forms import iter_forms
+from factorywager.matching.parts import find_secret_parts
 
 # The kinds of a value's forms, as reports name them, and the parts of a value.  The page is written from this.
 KINDS: Final = {
@@ -77,10 +77,12 @@ def test_the_page_has_these_kinds_and_parts(request: pytest.FixtureRequest) -> N
 def test_every_kind_is_promised() -> None:
     key = b64encode(b"\x30\x82" + bytes(range(200)))
     content = b"\n".join(key[at : at + 64] for at in range(0, len(key), 64))
-    known = {form.kind for value in ("made-up_é+0815".encode(), b"made-up+/?>0815", content) for form in forms(value)}
+    known = {
+        form.kind for value in ("made-up_é+0815".encode(), b"made-up+/?>0815", content) for form in iter_forms(value)
+    }
     assert known | {*notations.NOTATIONS, notations.PLAIN, "url", "basic-auth"} == KINDS.keys()
 
 
 @pytest.mark.parametrize("text", PARTS.values(), ids=PARTS)
 def test_every_part_is_found(text: str) -> None:
-    assert [part.text for part in parts(text)] == ["example-4711"]
+    assert [part.text for part in find_secret_parts(text)] == ["example-4711"]

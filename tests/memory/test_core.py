@@ -181,5 +181,5 @@ def test_the_command_line_leaves_no_dump(monkeypatch: pytest.MonkeyPatch) -> Non
     prctl = ctypes.CDLL(None).prctl
     prctl(_SET_DUMPABLE, 1, 0, 0, 0)  # the kernel takes it away where an earlier test became another user
     assert prctl(_GET_DUMPABLE, 0, 0, 0, 0) == 1
-    monkeypatch.setattr(main, "_exit_status", lambda argv, **options: 40 + prctl(_GET_DUMPABLE, 0, 0, 0, 0))
+    monkeypatch.setattr(main, "_run_and_report", lambda argv, **options: 40 + prctl(_GET_DUMPABLE, 0, 0, 0, 0))
     assert status_of(fork(main.program)) == 40

@@ -10,10 +10,10 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import SERVICE, Records
+from factorywager.ledger.records import SERVICE, JournalReader
 from factorywager.migration import earlier_records
 from factorywager.migration.notes import MIGRATIONS
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of
@@ -27,7 +27,7 @@ FORMER = {"TWO": "what was there"}
 
 def listed(workshop: Workshop) -> list[str]:
     with workshop.migrations() as migrations:
-        return [journal.identity for journal in run(migrations.journals())]
+        return [journal.identity for journal in run(migrations.list_journals())]
 
 
 @pytest.mark.external
@@ -58,8 +58,8 @@ def test_commands_that_look_write_nothing(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES, former=FORMER)
     before = vault_of(on_vault)
     with on_vault.migrations() as migrations:
-        (journal,) = run(migrations.journals())
-        _, undone = run(migrations.rehearse_undo())
+        (journal,) = run(migrations.list_journals())
+        _, undone = run(migrations.dry_run_undo())
     assert [one.outcome for one in undone] == ["restored", "removed", "restored"]
     assert journal.items[0].entries[1].name == "two"
     assert vault_of(on_vault) == before
@@ -94,12 +94,12 @@ def test_runs_of_both_versions_compare_values_rightly(on_vault: Workshop, own_fi
     other = on_vault._replace(file=on_vault.file.with_name("other.env"))
     if own_first:
         other.file.write_text("OTHER=made-up\n")
-        other.migrate(Treatment.KEEP)
+        other.migrate(FileTreatment.KEEP)
     before, _ = leave(on_vault, "done", values=VALUES, former=FORMER)
     other.file.write_text("TWO='made up 2'\n")
-    other.migrate(Treatment.REPLACE)
+    other.migrate(FileTreatment.REPLACE)
     with on_vault.migrations() as migrations:
-        (journal,) = [one for one in run(migrations.journals()) if one.items[0].path == str(on_vault.file)]
+        (journal,) = [one for one in run(migrations.list_journals()) if one.items[0].path == str(on_vault.file)]
     undo(on_vault, journal.identity)
     assert on_vault.file.read_bytes() == before
     assert on_vault.held()["TWO"] == "made up 2"
@@ -108,10 +108,10 @@ def test_runs_of_both_versions_compare_values_rightly(on_vault: Workshop, own_fi
 
 
 def undo(workshop: Workshop, identity: str) -> None:
-    from factorywager.migration.runs import Which
+    from factorywager.migration.runs import MigrationSelector
 
     with workshop.migrations() as migrations:
-        run(migrations.undo(Which(run=identity)))
+        run(migrations.undo(MigrationSelector(run=identity)))
 
 
 @pytest.mark.long
@@ -120,7 +120,7 @@ def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Worksh
 
     def hold() -> None:
         with on_vault.migrations() as migrations:
-            run(migrations.hold())
+            run(migrations.acquire_lock())
 
     step = stride(10)
     for number in count(random.randint(1, step), step):
@@ -145,10 +145,10 @@ def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Worksh
 def test_who_reads_while_another_process_converts_sees_the_run(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES, former=FORMER)
     with on_vault.operations() as operations:
-        records = Records.of(operations, MIGRATIONS)
-        run(records.find())
-        ledger = run(Records.of(operations, MIGRATIONS).hold())
+        records = JournalReader.of(operations, MIGRATIONS)
+        run(records.locate())
+        ledger = run(JournalReader.of(operations, MIGRATIONS).open_writer())
         ledger.close()
         (journal,) = run(records.journals())
-        assert run(records.kept(journal, "former/two")) == Secret("what was there")
+        assert run(records.read_saved(journal, "former/two")) == Secret("what was there")
         assert run(records.vault.get(Ref(SERVICE, f"{journal.identity}/kept/file/0"), records.terms())) is not None

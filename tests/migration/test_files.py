@@ -23,18 +23,18 @@ from factorywager.errors import (
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import Progress
-from factorywager.ledger.ledger import KEPT
-from factorywager.ledger.records import Records
+from factorywager.ledger.ledger import UNDO_SECONDS
+from factorywager.ledger.records import JournalReader
 from factorywager.migration.notes import MIGRATIONS
-from factorywager.migration.plan import Treatment
-from factorywager.migration.runs import Which
-from factorywager.migration.transaction import Phase
+from factorywager.migration.plan import FileTreatment
+from factorywager.migration.runs import MigrationSelector
+from factorywager.migration.transaction import MigrationPhase
 from factorywager.model import Ref, Secret
 from factorywager.project.value_files import KIND
 from factorywager.stores.store import Options
 from factorywager.transports.files import exchange
 from factorywager.transports.files.exchange import FileDraft
-from factorywager.transports.files.reading import read_named
+from factorywager.transports.files.reading import read_user_file
 from harness.forks import fork, status_of
 from harness.gnome_keyring import GnomeKeyring
 from harness.work import counted
@@ -107,7 +107,7 @@ def test_a_file_with_two_names_is_refused(on_vault: Workshop, file: Path) -> Non
     with pytest.raises(ConflictError, match="hard links"):
         on_vault.migrate()
     untouched(on_vault)
-    on_vault.migrate(Treatment.KEEP)
+    on_vault.migrate(FileTreatment.KEEP)
     assert on_vault.held() == VALUES
 
 
@@ -117,7 +117,7 @@ def test_a_full_disk(on_vault: Workshop, small_disk: Callable[[str], None]) -> N
     on_vault.file.write_bytes(raw)
     (on_vault.file.parent / "filler").write_bytes(b"x" * 32_000)
     with pytest.raises(StorageFullError, match="no space left"):
-        on_vault.migrate(Treatment.REPLACE)
+        on_vault.migrate(FileTreatment.REPLACE)
     assert on_vault.left_over() == ["filler"]
     untouched(on_vault, raw)
 
@@ -142,7 +142,7 @@ def test_a_file_and_a_directory_that_are_not_ours(tmp_path: Path) -> None:
     def work() -> None:
         os.seteuid(65534)
         with pytest.raises(AccessDeniedError):
-            read_named(str(place / "secret.env"), KIND, Deadline(5))
+            read_user_file(str(place / "secret.env"), KIND, Deadline(5))
         with pytest.raises(AccessDeniedError):
             FileDraft(str(place / "public.env"), str(place / "draft"), KIND).write(b"")
 
@@ -172,7 +172,7 @@ def test_a_limit_on_file_sizes(on_vault: Workshop) -> None:
 # --- somebody else ------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("when", [Phase.RECORDING, Phase.DRAFTING, Phase.VERIFYING])
+@pytest.mark.parametrize("when", [MigrationPhase.RECORDING, MigrationPhase.DRAFTING, MigrationPhase.VERIFYING])
 @pytest.mark.parametrize("how", ["written over", "replaced", "removed"])
 def test_somebody_s_change_is_never_overwritten(on_vault: Workshop, file: Path, when: str, how: str) -> None:
     def meddle(progress: Progress) -> None:
@@ -191,7 +191,7 @@ def test_somebody_s_change_is_never_overwritten(on_vault: Workshop, file: Path, 
     assert on_vault.left_over() == []
     if how == "removed":
         assert not file.exists()
-        if when is Phase.RECORDING:
+        if when is MigrationPhase.RECORDING:
             assert on_vault.held() == {}, "nothing had been begun"
             return
         on_vault.undo(force=True)
@@ -208,7 +208,7 @@ def test_somebody_s_change_is_never_overwritten(on_vault: Workshop, file: Path, 
 @pytest.mark.parametrize("theirs", ["theirs", VALUES["ONE"]])
 def test_an_entry_that_somebody_makes_at_the_same_time(on_vault: Workshop, file: Path, theirs: str) -> None:
     def tell(progress: Progress) -> None:
-        if progress.what is Phase.DRAFTING:
+        if progress.what is MigrationPhase.DRAFTING:
             store = on_vault.make()
             run(store.set(Ref(on_vault.service, "one"), Secret(theirs), terms(), Options()))
             store.close()
@@ -283,7 +283,7 @@ def test_undo_keeps_an_entry_that_was_changed_since(on_vault: Workshop, file: Pa
 
 
 def test_an_overwritten_entry_gets_its_value_back(on_vault: Workshop, file: Path) -> None:
-    on_vault.migrate(Treatment.KEEP)
+    on_vault.migrate(FileTreatment.KEEP)
     file.write_bytes(b"ONE=second\n")
     on_vault.migrate(force=True)
     assert on_vault.held() == VALUES | {"ONE": "second"}
@@ -293,23 +293,23 @@ def test_an_overwritten_entry_gets_its_value_back(on_vault: Workshop, file: Path
 
 
 def test_what_another_migration_s_file_relies_on_is_not_taken_back(on_vault: Workshop, file: Path) -> None:
-    on_vault.migrate(Treatment.KEEP)
+    on_vault.migrate(FileTreatment.KEEP)
     other = on_vault._replace(file=file.with_name("other.env"))
     other.file.write_bytes(b"ONE='made up 1'\n")
-    other.migrate(Treatment.BLANK)
+    other.migrate(FileTreatment.BLANK)
     other.file.unlink()
     other.file.write_bytes(b"ONE=\n")
     with on_vault.migrations() as migrations:
-        run(migrations.undo(Which(files=(str(file),))))
+        run(migrations.undo(MigrationSelector(files=(str(file),))))
     assert on_vault.held() == {"ONE": "made up 1"}
 
 
 def test_migrations_wait_for_each_other_and_not_for_ever(on_vault: Workshop, file: Path) -> None:
     def meddle(progress: Progress) -> None:
-        if progress.what is Phase.STORING:
-            impatient = Records(VaultStore(os.environ["FACTORYWAGER_HOME"]), MIGRATIONS, lambda: terms(0.1))
+        if progress.what is MigrationPhase.STORING:
+            impatient = JournalReader(VaultStore(os.environ["FACTORYWAGER_HOME"]), MIGRATIONS, lambda: terms(0.1))
             with pytest.raises(DeadlineError, match="another migration"):
-                run(impatient.hold())
+                run(impatient.open_writer())
             waited.append(progress.done)
 
     waited: list[int] = []
@@ -327,7 +327,7 @@ def test_a_daemon_that_goes_away_midway(keyring: GnomeKeyring, directory: Path) 
     original, values = workshop.file.read_bytes(), workshop.in_file()
 
     def kill(progress: Progress) -> None:
-        if progress.what is Phase.STORING and progress.done == 4:
+        if progress.what is MigrationPhase.STORING and progress.done == 4:
             keyring.kill()
 
     with pytest.raises(UnavailableError):
@@ -390,12 +390,12 @@ def test_the_copy_is_encrypted_and_removed_in_time_or_on_demand(
             assert b"made" not in raw
             assert b"com.example" not in raw
             assert path.stat().st_mode & 0o077 == 0
-    with on_vault.migrations(NOW + KEPT) as migrations:
-        (old,) = run(migrations.hold())  # the clock may be wrong, until another run shows the same time
-        assert migrations._ledger is not None
-        new = run(migrations._ledger.begin(old.items, {}, NOW + KEPT))
-        assert [each.identity for each in run(migrations.hold())] == [new.identity]
-        run(migrations._ledger.drop(new))
+    with on_vault.migrations(NOW + UNDO_SECONDS) as migrations:
+        (old,) = run(migrations.acquire_lock())  # the clock may be wrong, until another run shows the same time
+        assert migrations._writer is not None
+        new = run(migrations._writer.begin(old.items, {}, NOW + UNDO_SECONDS))
+        assert [each.identity for each in run(migrations.acquire_lock())] == [new.identity]
+        run(migrations._writer.drop(new))
     assert not on_vault.undo()
     file.write_bytes(FILE)
     on_vault.migrate()

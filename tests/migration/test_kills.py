@@ -18,7 +18,7 @@ import pytest
 
 from factorywager import ledger, migration
 from factorywager.errors import UnavailableError
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from factorywager.operations import checked
 from factorywager.transports import files
 from harness.command_line import CommandLine
@@ -63,7 +63,7 @@ def kill_at_random(workshop: Workshop, kills: int) -> dict[str, int]:
     assert settle(workshop, original, values, True) == "undone"
     found: dict[str, int] = {}
     for number in range(kills):
-        treatment = (Treatment.BLANK, Treatment.REPLACE)[number % 2]
+        treatment = (FileTreatment.BLANK, FileTreatment.REPLACE)[number % 2]
         original, values = prepare(workshop, 40)
         begun = time.monotonic()
         pid = fork(lambda: workshop.migrate(treatment))  # noqa: B023
@@ -88,7 +88,7 @@ def kill_at_random(workshop: Workshop, kills: int) -> dict[str, int]:
 def test_killed_at_each_named_step(workshop: Workshop) -> None:
     original, values = prepare(workshop, 5)
     for number in count(1):
-        status = status_of(fork(lambda: workshop.migrate(Treatment.REPLACE, die_at(number))))  # noqa: B023
+        status = status_of(fork(lambda: workshop.migrate(FileTreatment.REPLACE, die_at(number))))  # noqa: B023
         settle(workshop, original, values, number % 2 == 0)
         if status != KILLED:
             assert status == 0
@@ -103,7 +103,7 @@ def test_an_entry_that_the_daemon_left_without_a_value_is_written_again(
 ) -> None:
     """As GNOME Keyring leaves one if it dies while it makes it."""
     _, values = prepare(workshop, 3)
-    assert status_of(fork(lambda: workshop.migrate(Treatment.REPLACE, die_at(2)))) == KILLED
+    assert status_of(fork(lambda: workshop.migrate(FileTreatment.REPLACE, die_at(2)))) == KILLED
     assert workshop.held() == {}
     name = min(values).lower()
     with keyring.raw() as raw:

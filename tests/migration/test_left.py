@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from factorywager.cli.statuses import FOUND
+from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.formats.document import OTHERS_STAY
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -25,7 +25,7 @@ def test_a_reference_of_another_keeper_is_never_replaced(command: CommandLine) -
         assert why["API_TOKEN"] == "a reference of 1Password (op://)"
         assert why["B_TOKEN"] == "encrypted by dotenvx"
         assert why["C_TOKEN"] == "built from ${HOME}, which this file does not set"
-        assert done.status == (FOUND if "API_TOKEN" in options[-1] else 0), (options, done.err)
+        assert done.status == (EXIT_FOUND if "API_TOKEN" in options[-1] else 0), (options, done.err)
     listed = json.loads(command("list", "--service", "com.example.a", "--json").out)
     assert [entry["name"] for entry in listed] == ["db-password"]
 
@@ -46,11 +46,11 @@ def test_what_is_left_is_said_with_its_reason(command: CommandLine) -> None:
 def test_nothing_to_migrate_is_never_said_beside_a_secret(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PGPASSWORD=made-up\nDB_PASSWORD=${OTHER:-made-up}\n")
     done = command("migrate")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert "Skipped DB_PASSWORD: " in done.err
     assert "Nothing to migrate" not in done.err
     done = command("migrate", "--secrets", "--dry-run")
-    assert done.status == FOUND  # the text of the default stays in the file
+    assert done.status == EXIT_FOUND  # the text of the default stays in the file
     (command.directory / ".env").write_text("PGPASSWORD=made-up\n")
     assert command("migrate", "--secrets", "--except", "PGPASSWORD").status == 0
     assert command("migrate", "--secrets", "--force").status == 0
@@ -120,20 +120,20 @@ def test_an_earlier_line_that_still_has_a_value_is_said_again(command: CommandLi
     ],
 )
 def test_a_secret_on_another_line_of_a_name_is_left_and_reported(file: str, text: str, command: CommandLine) -> None:
-    for values, status in ((("made-up-1", "made-up-2"), FOUND), (("made-up-3", "made-up-3"), 0)):
+    for values, status in ((("made-up-1", "made-up-2"), EXIT_FOUND), (("made-up-3", "made-up-3"), 0)):
         (command.directory / file).write_text(text.format(*values))
         for options in (["--dry-run"], ["--replace"], []):  # the last finds references
             done = command("migrate", file, *options, "--json", "--service", f"com.example.status-{status}")
             assert done.status == status, (options, done.err)
             left = [one["looks_like"] for one in json.loads(done.out)["left"] if one["why"] == OTHERS_STAY]
-            assert any(left) == (status == FOUND), options
+            assert any(left) == (status == EXIT_FOUND), options
 
 
 def test_a_secret_that_a_script_has_in_a_list_is_left_and_said(command: CommandLine) -> None:
     (command.directory / "a.sh").write_text("plugins=(git)\nTOKENS=(made-up-1 'made-up-2')\nB_TOKEN=$(pass show b)\n")
     done = command("migrate", "a.sh", "--json")
     left = {one["variable"]: one["looks_like"] for one in json.loads(done.out)["left"]}
-    assert (done.status, left) == (FOUND, {"plugins": None, "TOKENS": "name", "B_TOKEN": None})
+    assert (done.status, left) == (EXIT_FOUND, {"plugins": None, "TOKENS": "name", "B_TOKEN": None})
 
 
 def test_what_programs_find_after_blanking_is_said_before(command: CommandLine) -> None:
@@ -192,7 +192,7 @@ def test_a_secret_in_a_comment_is_left_and_said(file: str, text: str, line: int,
     for options in (["--dry-run"], ["--replace"], []):
         done = command("migrate", file, *options)
         said = done.err.count(f"Skipped line {line}: contains a secret in a comment")
-        assert (done.status, said) == (FOUND, 1), done.err
+        assert (done.status, said) == (EXIT_FOUND, 1), done.err
         assert "Xk29" not in done.err + done.out.decode()
     (command.directory / file).write_text(text.replace("Xk29vqLw7Tz", "changeme"))
     assert command("migrate", file, "--force").status == 0
@@ -208,7 +208,7 @@ def test_a_secret_beside_a_variable_is_named(command: CommandLine) -> None:
         "      JWT_SECRET: arn:aws:secretsmanager:eu-west-1:123456789012:secret:prod/jwt-Kq9vT2\n"
     )
     done = command("migrate", "--secrets", "--json", "compose.yaml")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     lines = [one["variable"] for one in json.loads(done.out)["left"] if one["variable"].startswith("line ")]
     assert lines == ["line 4", "line 5"]
     assert b"Kq9vT2" not in done.out
@@ -232,7 +232,7 @@ def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -
         "password: Kq9vT2xLw8Zr01\ncheck: ${TOOL} --as app/Kq9vT2xLw8Zr01\nother: plain\n"
     )
     done = command("migrate", "--secrets", "--json", "--replace", "app.yaml")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert "check" in [one["variable"] for one in json.loads(done.out)["left"] if one["looks_like"]]
 
 

@@ -16,11 +16,11 @@ import pytest
 from factorywager.formats.json_editing import load_json
 from factorywager.migration.mcp.configs import parse_config
 from factorywager.migration.mcp.launching import choose_launcher
-from factorywager.migration.mcp.planning import plan_import
+from factorywager.migration.mcp.planning import plan_mcp_import
 from factorywager.migration.mcp.tokens import find_movable_tokens, find_tokens
 from factorywager.migration.mcp.undoing import revert_import
 from factorywager.migration.notes import FileNote
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from harness.command_line import CommandLine
 
 TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
@@ -161,7 +161,7 @@ def test_a_token_that_cannot_move_is_reported(entry: dict[str, Any], file: str) 
 def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     raw = text.replace("@", TOKEN).encode()
     config = parse_config(raw, file)
-    plan = plan_import(config, raw, find_tokens(config), "s", choose_launcher(config, "/bin/fw", None), "b", set())
+    plan = plan_mcp_import(config, raw, find_tokens(config), "s", choose_launcher(config, "/bin/fw", None), "b", set())
     assert plan.job is not None
     assert plan.job.edit is not None
     (after,) = plan.job.edit.contents.values()
@@ -171,7 +171,7 @@ def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     for kept in (b"note", "\ufeff".encode()):
         assert (kept in after) == (kept in raw)
     assert b"\r\n" not in raw or after.count(b"\n") == after.count(b"\r\n")
-    note = FileNote(file, file, "toml" if config.is_toml else "json", "s", Treatment.REPLACE, "", "", 0, ())
+    note = FileNote(file, file, "toml" if config.is_toml else "json", "s", FileTreatment.REPLACE, "", "", 0, ())
     (restored,) = parse_config(revert_import(note, raw, after, after + b" "), file).servers
     assert (restored.words, restored.env) == (config.servers[0].words, config.servers[0].env)
 

@@ -8,15 +8,15 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.migration.merging_edits import revert_edit
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from harness.forks import fork, status_of
 from migration.workshop import Workshop, die_at
 
 _BEFORE = "# ours\nA=made-up-a\nB='made-up-b\nin two lines'  # kept\nC=made-up-c\n"
 
 
-@pytest.mark.parametrize("treatment", [Treatment.BLANK, Treatment.REPLACE])
-def test_changes_to_other_lines_stay(treatment: Treatment, on_vault: Workshop) -> None:
+@pytest.mark.parametrize("treatment", [FileTreatment.BLANK, FileTreatment.REPLACE])
+def test_changes_to_other_lines_stay(treatment: FileTreatment, on_vault: Workshop) -> None:
     on_vault.file.write_text(_BEFORE)
     on_vault.migrate(treatment)
     changed = on_vault.file.read_text().replace("# ours", "# ours and mine")
@@ -29,7 +29,7 @@ def test_changes_to_other_lines_stay(treatment: Treatment, on_vault: Workshop) -
 
 def test_a_line_that_is_gone_comes_back(on_vault: Workshop) -> None:
     on_vault.file.write_text(_BEFORE)
-    on_vault.migrate(Treatment.REPLACE)
+    on_vault.migrate(FileTreatment.REPLACE)
     lines = on_vault.file.read_text().splitlines(keepends=True)
     on_vault.file.write_text("".join(line for line in lines if not line.startswith("A=")))
     on_vault.undo()
@@ -53,7 +53,7 @@ def test_a_value_that_was_given_since_is_not_replaced(on_vault: Workshop) -> Non
 def test_an_undoing_that_is_killed_goes_on(on_vault: Workshop) -> None:
     for moment in count(1):
         on_vault.file.write_text(_BEFORE)
-        on_vault.migrate(Treatment.REPLACE)
+        on_vault.migrate(FileTreatment.REPLACE)
         with on_vault.file.open("a") as file:
             file.write("LAST=2\n")
         status = status_of(fork(lambda moment=moment: on_vault.undo(die_at(moment))))

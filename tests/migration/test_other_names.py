@@ -10,8 +10,8 @@ import pytest
 from factorywager.blocking import HybridConfig, Secrets
 from factorywager.errors import NotFoundError
 from factorywager.model import Ref
-from factorywager.model.standard_names import NAME_OF_VARIABLE, SERVICE, name_of
-from factorywager.project.other_names import name_then, other_name
+from factorywager.model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
+from factorywager.project.other_names import get_alternate_ref, get_legacy_name
 from harness.command_line import CommandLine
 
 OWN = "com.example.shop"
@@ -27,7 +27,7 @@ def write(command: CommandLine, **changes: str) -> None:
 def earlier(command: CommandLine) -> CommandLine:
     """A service as that version's `migrate` has left it."""
     for name, value in DATABASE.items():
-        assert command("set", name_then(f"DATABASE_{name}"), "--service", OWN, stdin=value.encode()).status == 0
+        assert command("set", get_legacy_name(f"DATABASE_{name}"), "--service", OWN, stdin=value.encode()).status == 0
     return command
 
 
@@ -109,7 +109,7 @@ def test_a_new_project_s_file_names_the_entry_that_is_there(earlier: CommandLine
 @pytest.mark.parametrize("service", [OWN, SERVICE])
 @pytest.mark.parametrize("variable", [*NAME_OF_VARIABLE, "_AUTH", "__A_B", 'auths."https://r.example/".auth', "PLAIN"])
 def test_the_names_of_both_versions_lead_to_each_other(service: str, variable: str) -> None:
-    now, then = Ref(service, name_of(service, variable)), Ref(service, name_then(variable))
-    assert other_name(then) == (None if now == then else now)
+    now, then = Ref(service, name_for_variable(service, variable)), Ref(service, get_legacy_name(variable))
+    assert get_alternate_ref(then) == (None if now == then else now)
     if '"' not in variable:
-        assert other_name(now) == (None if now == then else then)
+        assert get_alternate_ref(now) == (None if now == then else then)

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from factorywager.migration.starting.edits import Edit, find_edits
-from factorywager.migration.starting.files import composed
+from factorywager.migration.starting.edits import SuggestedEdit, find_edits
+from factorywager.migration.starting.files import list_compose_services
 from factorywager.migration.starts import find_start_command
 from formats.compose import PROGRAM as COMPOSE
 from harness.command_line import CommandLine, Done
@@ -238,7 +238,7 @@ services:
 
 def test_a_compose_file_is_read_as_yaml() -> None:
     said = yaml.safe_load(COMPOSE_FILE)["services"]
-    found = {each.name: each for each in composed(COMPOSE_FILE, "compose.yaml")}
+    found = {each.name: each for each in list_compose_services(COMPOSE_FILE, "compose.yaml")}
     assert list(found) == ["web", "worker", "db"]
     assert found["web"].environment == set(said["web"]["environment"])
     assert found["worker"].environment == set(said["worker"]["environment"])
@@ -255,7 +255,7 @@ def test_what_a_service_has_is_not_asked_for_again(tmp_path: Path) -> None:
     ]
     (tmp_path / "compose.yaml").write_text("services:\n  web: [\n    env_file: .env\n")
     assert find_edits(str(tmp_path / ".env"), ["A"], RUN) == [
-        Edit(
+        SuggestedEdit(
             os.path.relpath(tmp_path / "compose.yaml"),
             None,
             "list A under environment: of each service that reads .env",

@@ -15,13 +15,13 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictE
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import OnProgress, Progress
-from factorywager.formats.found import Found
-from factorywager.migration.leftovers import remaining_drafts
-from factorywager.migration.migrations import Job
-from factorywager.migration.plan import Edit, Treatment
-from factorywager.migration.runs import Which
-from factorywager.migration.selection import ChosenValue, Selection, select
-from factorywager.migration.transaction import Phase, Tally
+from factorywager.formats.found import FoundValue
+from factorywager.migration.leftovers import list_remaining_drafts
+from factorywager.migration.migrations import MigrationJob
+from factorywager.migration.plan import FileTreatment, PrecomputedEdit
+from factorywager.migration.runs import MigrationSelector
+from factorywager.migration.selection import ChosenValue, MigrationSelection, select_values
+from factorywager.migration.transaction import MigrationPhase, MigrationProgress
 from factorywager.model import Ref, Secret
 from factorywager.project import value_files as source
 from factorywager.stores.store import Options
@@ -41,7 +41,7 @@ def beside(workshop: Workshop, folder: str, text: str) -> Workshop:
 def undo(workshop: Workshop, *, force: bool = False) -> list[tuple[str, str]]:
     """Take back the latest migration of the workshop's file; what became of each entry."""
     with workshop.migrations() as migrations:
-        _, undone = run(migrations.undo(Which(files=(str(workshop.file),)), force=force))
+        _, undone = run(migrations.undo(MigrationSelector(files=(str(workshop.file),)), force=force))
         return [(one.name, one.outcome) for one in undone if one.what == "entry"]
 
 
@@ -51,8 +51,8 @@ def undo(workshop: Workshop, *, force: bool = False) -> list[tuple[str, str]]:
 @pytest.mark.external
 def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "DB_PASSWORD=of-a\n"), beside(workshop, "b", "DB_PASSWORD=of-b\n")
-    first.migrate(Treatment.REPLACE)
-    second.migrate(Treatment.REPLACE, force=True)
+    first.migrate(FileTreatment.REPLACE)
+    second.migrate(FileTreatment.REPLACE, force=True)
     assert undo(second) == [("db-password", "restored")]
     assert workshop.held() == {"DB-PASSWORD": "of-a"}
     assert undo(first) == [("db-password", "removed")]
@@ -64,9 +64,9 @@ def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop:
 def test_what_a_third_file_relies_on_stays_and_is_its_to_give_back(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=of-a\n"), beside(workshop, "b", "KEY=of-b\n")
     third = beside(workshop, "c", "KEY=of-b\n")
-    first.migrate(Treatment.REPLACE)
-    second.migrate(Treatment.REPLACE, force=True)
-    third.migrate(Treatment.REPLACE)
+    first.migrate(FileTreatment.REPLACE)
+    second.migrate(FileTreatment.REPLACE, force=True)
+    third.migrate(FileTreatment.REPLACE)
     assert undo(second) == [("key", "kept")]
     assert workshop.held() == {"KEY": "of-b"}
     assert undo(third) == [("key", "restored")]
@@ -77,8 +77,8 @@ def test_what_a_third_file_relies_on_stays_and_is_its_to_give_back(workshop: Wor
 @pytest.mark.external
 def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\n"), beside(workshop, "b", "KEY=same\n")
-    first.migrate(Treatment.REPLACE)
-    second.migrate(Treatment.REPLACE)
+    first.migrate(FileTreatment.REPLACE)
+    second.migrate(FileTreatment.REPLACE)
     assert undo(first) == [("key", "kept")]
     assert undo(second) == [("key", "removed")]
     assert workshop.held() == {}
@@ -87,8 +87,8 @@ def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) ->
 @pytest.mark.external
 def test_every_entry_that_a_file_relies_on_is_handed_on(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\nTWO=too\n"), beside(workshop, "b", "KEY=same\nTWO=too\n")
-    first.migrate(Treatment.REPLACE)
-    second.migrate(Treatment.REPLACE)
+    first.migrate(FileTreatment.REPLACE)
+    second.migrate(FileTreatment.REPLACE)
     assert undo(first) == [("key", "kept"), ("two", "kept")]
     assert undo(second) == [("key", "removed"), ("two", "removed")]
     assert workshop.held() == {}
@@ -96,9 +96,9 @@ def test_every_entry_that_a_file_relies_on_is_handed_on(workshop: Workshop) -> N
 
 @pytest.mark.parametrize("order", list(itertools.permutations("abc")), ids="".join)
 @pytest.mark.parametrize("original", [{}, {"KEY": "original"}], ids=["new", "there before"])
-@pytest.mark.parametrize("treatment", [Treatment.KEEP, Treatment.REPLACE])
+@pytest.mark.parametrize("treatment", [FileTreatment.KEEP, FileTreatment.REPLACE])
 def test_overwriting_migrations_are_undone_in_any_order(
-    on_vault: Workshop, order: tuple[str, ...], original: dict[str, str], treatment: Treatment
+    on_vault: Workshop, order: tuple[str, ...], original: dict[str, str], treatment: FileTreatment
 ) -> None:
     made = {folder: beside(on_vault, folder, f"KEY=of-{folder}\n") for folder in "abc"}
     with on_vault.operations() as operations:
@@ -166,7 +166,7 @@ def _count_writes(monkeypatch: pytest.MonkeyPatch) -> list[object]:
 # --- files --------------------------------------------------------------------------------------
 
 
-def change(path: Path, text: str, when: Phase) -> Callable[[Progress], None]:
+def change(path: Path, text: str, when: MigrationPhase) -> Callable[[Progress], None]:
     def meddle(progress: Progress) -> None:
         if progress.what is when:
             path.write_text(text)
@@ -178,7 +178,7 @@ def change(path: Path, text: str, when: Phase) -> Callable[[Progress], None]:
 def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError) as caught:
-        workshop.migrate(progress=change(workshop.file, "KEY=newer\n", Phase.VERIFYING))
+        workshop.migrate(progress=change(workshop.file, "KEY=newer\n", MigrationPhase.VERIFYING))
     assert "force" not in (caught.value.hint or "")
     workshop.undo(force=True)
     assert workshop.file.read_text() == "KEY=newer\n"
@@ -189,7 +189,7 @@ def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) ->
 def test_the_same_command_again_takes_the_changed_file(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError):
-        workshop.migrate(progress=change(workshop.file, "KEY=old\nTWO=2\n", Phase.VERIFYING))
+        workshop.migrate(progress=change(workshop.file, "KEY=old\nTWO=2\n", MigrationPhase.VERIFYING))
     workshop.migrate()
     assert workshop.file.read_text() == "KEY=\nTWO=\n"
     assert workshop.held() == {"KEY": "old", "TWO": "2"}
@@ -199,7 +199,7 @@ def test_the_same_command_again_takes_the_changed_file(workshop: Workshop) -> No
 def test_of_two_files_only_the_changed_one_is_put_back(workshop: Workshop) -> None:
     one, two = beside(workshop, "a", "ONE=1\n"), beside(workshop, "b", "TWO=2\n")
     with pytest.raises(ConflictError):
-        _migrate_both(workshop, one, two, change(two.file, "TWO=2\nNEW=n\n", Phase.VERIFYING))
+        _migrate_both(workshop, one, two, change(two.file, "TWO=2\nNEW=n\n", MigrationPhase.VERIFYING))
     assert one.file.read_text() == "ONE=\n"
     workshop.undo()
     assert (one.file.read_text(), two.file.read_text()) == ("ONE=1\n", "TWO=2\nNEW=n\n")
@@ -208,20 +208,24 @@ def test_of_two_files_only_the_changed_one_is_put_back(workshop: Workshop) -> No
 
 def _migrate_both(workshop: Workshop, one: Workshop, two: Workshop, progress: Callable[[Progress], None]) -> None:
     with workshop.migrations() as migrations:
-        read = [run(source.read(str(each.file), None, Deadline(60))) for each in (one, two)]
-        job = Job(workshop.service, select(read, Selection(every=True), workshop.service), Treatment.BLANK)
-        run(migrations.migrate(job, Tally(), progress=progress))
+        read = [run(source.read_value_file(str(each.file), None, Deadline(60))) for each in (one, two)]
+        job = MigrationJob(
+            workshop.service, select_values(read, MigrationSelection(every=True), workshop.service), FileTreatment.BLANK
+        )
+        run(migrations.migrate(job, MigrationProgress(), progress=progress))
 
 
-@pytest.mark.parametrize("treatment", Treatment)
-def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatment: Treatment) -> None:
+@pytest.mark.parametrize("treatment", FileTreatment)
+def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatment: FileTreatment) -> None:
     on_vault.file.write_text("KEY=old\n")
     with on_vault.migrations() as migrations:
-        read = run(source.read(str(on_vault.file), None, Deadline(60)))
+        read = run(source.read_value_file(str(on_vault.file), None, Deadline(60)))
         on_vault.file.write_text("KEY=newer\n")
-        job = Job(on_vault.service, select([read], Selection(every=True), on_vault.service), treatment)
+        job = MigrationJob(
+            on_vault.service, select_values([read], MigrationSelection(every=True), on_vault.service), treatment
+        )
         with pytest.raises(ConflictError, match="modified by another process"):
-            run(migrations.migrate(job, Tally()))
+            run(migrations.migrate(job, MigrationProgress()))
     assert on_vault.held() == {}
     assert on_vault.file.read_text() == "KEY=newer\n"
 
@@ -229,14 +233,14 @@ def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatm
 def test_a_kept_file_that_changes_while_values_are_stored_is_noticed(on_vault: Workshop) -> None:
     on_vault.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError, match="modified by another process"):
-        on_vault.migrate(Treatment.KEEP, change(on_vault.file, "KEY=newer\n", Phase.STORING))
+        on_vault.migrate(FileTreatment.KEEP, change(on_vault.file, "KEY=newer\n", MigrationPhase.STORING))
     assert on_vault.file.read_text() == "KEY=newer\n"
 
 
 @pytest.mark.external
 def test_a_link_that_has_taken_the_file_s_place_stays_a_link(workshop: Workshop, tmp_path: Path) -> None:
     workshop.file.write_text("KEY=1\n")
-    workshop.migrate(Treatment.REPLACE)
+    workshop.migrate(FileTreatment.REPLACE)
     real = tmp_path / "real.env"
     workshop.file.rename(real)
     workshop.file.symlink_to(real)
@@ -248,7 +252,7 @@ def test_a_link_that_has_taken_the_file_s_place_stays_a_link(workshop: Workshop,
 
 def test_a_link_to_a_stranger_s_file_is_never_followed_for_writing(on_vault: Workshop, tmp_path: Path) -> None:
     on_vault.file.write_text("KEY=1\n")
-    on_vault.migrate(Treatment.REPLACE)
+    on_vault.migrate(FileTreatment.REPLACE)
     stranger = tmp_path / "stranger"
     stranger.write_text("theirs\n")
     on_vault.file.unlink()
@@ -266,7 +270,7 @@ def test_a_link_that_takes_the_file_s_place_before_the_swap_stays(on_vault: Work
     real = tmp_path / "real.env"
 
     def meddle(progress: Progress) -> None:
-        if progress.what is Phase.VERIFYING:
+        if progress.what is MigrationPhase.VERIFYING:
             on_vault.file.rename(real)
             on_vault.file.symlink_to(real)
 
@@ -296,46 +300,46 @@ def test_another_folder_s_migration_is_not_touched(workshop: Workshop) -> None:
     with workshop.migrations() as migrations:
         for folder in (workshop.file.parent, workshop.file.parent / "nowhere"):
             with pytest.raises(NotFoundError) as caught:
-                run(migrations.undo(Which(folder=str(folder))))
+                run(migrations.undo(MigrationSelector(folder=str(folder))))
             assert "--list" in (caught.value.hint or "")
-        run(migrations.undo(Which(folder=str(mine.file.parent))))
+        run(migrations.undo(MigrationSelector(folder=str(mine.file.parent))))
     assert workshop.held() == {"TWO": "2"}
 
 
 def test_service_and_id_choose(on_vault: Workshop) -> None:
     other = on_vault._replace(service="com.example.other")
     on_vault.file.write_text("ONE=1\n")
-    on_vault.migrate(Treatment.KEEP)
-    other.migrate(Treatment.KEEP)
+    on_vault.migrate(FileTreatment.KEEP)
+    other.migrate(FileTreatment.KEEP)
     with on_vault.migrations() as migrations:
-        first, second = run(migrations.journals())
+        first, second = run(migrations.list_journals())
         with pytest.raises(NotFoundError):
-            run(migrations.undo(Which(service="com.example.neither")))
+            run(migrations.undo(MigrationSelector(service="com.example.neither")))
         with pytest.raises(NotFoundError):
-            run(migrations.undo(Which(run="ffff0000")))
+            run(migrations.undo(MigrationSelector(run="ffff0000")))
         with pytest.raises(ArgumentValueError, match="matches 2"):
-            run(migrations.undo(Which(run=first.identity[:6])))
-        assert run(migrations.undo(Which(service=on_vault.service)))[0].identity == first.identity
-        assert run(migrations.undo(Which(run=second.identity[-8:])))[0].identity == second.identity
+            run(migrations.undo(MigrationSelector(run=first.identity[:6])))
+        assert run(migrations.undo(MigrationSelector(service=on_vault.service)))[0].identity == first.identity
+        assert run(migrations.undo(MigrationSelector(run=second.identity[-8:])))[0].identity == second.identity
     assert on_vault.held() == other.held() == {}
 
 
 def test_a_folder_that_is_gone_blocks_nothing(on_vault: Workshop) -> None:
     gone, mine = beside(on_vault, "gone", "ONE=1\n"), beside(on_vault, "mine", "TWO=2\n")
     mine.migrate()
-    status_of(fork(lambda: gone.migrate(progress=lambda p: _die(p, Phase.CHANGING))))
+    status_of(fork(lambda: gone.migrate(progress=lambda p: _die(p, MigrationPhase.CHANGING))))
     gone.file.parent.rename(on_vault.file.parent / "moved")
     with on_vault.migrations() as migrations:
-        run(migrations.undo(Which(folder=str(mine.file.parent))))
-        lost = run(migrations.journals())[-1]
+        run(migrations.undo(MigrationSelector(folder=str(mine.file.parent))))
+        lost = run(migrations.list_journals())[-1]
         with pytest.raises(ConflictError) as caught:
-            run(migrations.undo(Which(run=lost.identity), force=True))
+            run(migrations.undo(MigrationSelector(run=lost.identity), force=True))
         assert "--forget" in (caught.value.hint or "")
-        assert run(migrations.forget(Which(run=lost.identity), force=True)) == [lost]
+        assert run(migrations.forget(MigrationSelector(run=lost.identity), force=True)) == [lost]
     assert on_vault.held() == {"ONE": "1"}, "its file, wherever it is, refers to the entry"
 
 
-def _die(progress: Progress, when: Phase) -> None:
+def _die(progress: Progress, when: MigrationPhase) -> None:
     if progress.what is when:
         os.kill(os.getpid(), signal.SIGKILL)
 
@@ -356,14 +360,14 @@ def test_plain_text_left_between_exchange_and_unlink_is_noticed(workshop: Worksh
             return True
 
         exchange._exchange = die
-        workshop.migrate(Treatment.REPLACE)
+        workshop.migrate(FileTreatment.REPLACE)
 
     assert status_of(fork(work)) == -signal.SIGKILL
     (left,) = workshop.left_over()
     assert "made-up" in (workshop.file.parent / left).read_text()
     with workshop.migrations() as migrations:
-        (journal,) = run(migrations.journals())
-        assert remaining_drafts(journal) == [str(workshop.file.parent / left)]
+        (journal,) = run(migrations.list_journals())
+        assert list_remaining_drafts(journal) == [str(workshop.file.parent / left)]
     workshop.file.write_text(workshop.file.read_text() + "TWO=2\n")
     with pytest.raises(ConflictError, match="may contain plaintext secrets"):
         workshop.migrate()
@@ -379,23 +383,27 @@ def test_a_dry_run_changes_nothing_and_refuses_what_the_real_one_would(on_vault:
     on_vault.file.write_text("KEY=1\n")
     on_vault.migrate()
     with on_vault.migrations() as migrations:
-        _, undone = run(migrations.rehearse_undo())
+        _, undone = run(migrations.dry_run_undo())
         assert [(one.name, one.outcome) for one in undone] == [(str(on_vault.file), "restored"), ("key", "removed")]
-        assert len(run(migrations.rehearse_forget())) == 1
+        assert len(run(migrations.dry_run_forget())) == 1
         with pytest.raises(NotFoundError):
-            run(migrations.rehearse_resume())
+            run(migrations.dry_run_resume())
         assert on_vault.file.read_text() == "KEY=\n"
-        assert len(run(migrations.journals())) == 1
+        assert len(run(migrations.list_journals())) == 1
     os.link(on_vault.file, on_vault.file.with_name("second"))
     with on_vault.migrations() as migrations, pytest.raises(ConflictError, match="hard links"):
-        run(migrations.rehearse_undo())
+        run(migrations.dry_run_undo())
 
 
 def rehearse(workshop: Workshop) -> None:
     with workshop.migrations() as migrations:
-        read = run(source.read(str(workshop.file), None, Deadline(60)))
-        job = Job(workshop.service, select([read], Selection(every=True), workshop.service), Treatment.BLANK)
-        run(migrations.rehearse(job, Tally()))
+        read = run(source.read_value_file(str(workshop.file), None, Deadline(60)))
+        job = MigrationJob(
+            workshop.service,
+            select_values([read], MigrationSelection(every=True), workshop.service),
+            FileTreatment.BLANK,
+        )
+        run(migrations.check_writable(job, MigrationProgress()))
 
 
 def test_a_dry_run_refuses_hard_links_and_changes_nothing_else(on_vault: Workshop) -> None:
@@ -420,11 +428,11 @@ def test_a_dry_run_refuses_a_folder_that_cannot_be_written_to(on_vault: Workshop
     def work() -> None:
         os.seteuid(65534)
         with pytest.raises(AccessDeniedError):
-            exchange.FileDraft(str(file), str(place / "draft"), source.KIND).rehearse(b"KEY=\n")
+            exchange.FileDraft(str(file), str(place / "draft"), source.KIND).check_writable(b"KEY=\n")
 
     try:
         assert status_of(fork(work)) == 0
-        exchange.FileDraft(str(file), str(place / "draft"), source.KIND).rehearse(b"KEY=\n")
+        exchange.FileDraft(str(file), str(place / "draft"), source.KIND).check_writable(b"KEY=\n")
         assert os.listdir(place) == ["public.env"]
     finally:
         file.unlink()
@@ -436,18 +444,21 @@ def test_a_dry_run_refuses_a_folder_that_cannot_be_written_to(on_vault: Workshop
 
 def _apply_edit(workshop: Workshop, progress: OnProgress) -> None:
     """Values that the file does not spell, one of which replaces an entry."""
-    read = run(source.read(str(workshop.file), None, Deadline(60)))
-    chosen = [ChosenValue(read, Found("A", "made-up-ä\n"), "a"), ChosenValue(read, Found("A", "made-up-0"), "a.base")]
-    edit = Edit("batch", {read.path or "": b"A=${FW_A_0123ABCD}\n"}, frozenset({"a"}))
-    job = Job(workshop.service, chosen, Treatment.REPLACE, edit=edit)
+    read = run(source.read_value_file(str(workshop.file), None, Deadline(60)))
+    chosen = [
+        ChosenValue(read, FoundValue("A", "made-up-ä\n"), "a"),
+        ChosenValue(read, FoundValue("A", "made-up-0"), "a.base"),
+    ]
+    edit = PrecomputedEdit("batch", {read.path or "": b"A=${FW_A_0123ABCD}\n"}, frozenset({"a"}))
+    job = MigrationJob(workshop.service, chosen, FileTreatment.REPLACE, edit=edit)
     with workshop.migrations() as migrations:
-        run(migrations.migrate(job, Tally(), progress=progress))
+        run(migrations.migrate(job, MigrationProgress(), progress=progress))
 
 
 @pytest.mark.long
 def test_an_edit_killed_at_each_step_is_resumed_and_undone(on_vault: Workshop) -> None:
     on_vault.file.write_text("A=made-up-0\n")
-    on_vault.migrate(Treatment.KEEP)
+    on_vault.migrate(FileTreatment.KEEP)
     on_vault.forget()
     for moment in itertools.count(1):
         status = status_of(fork(lambda moment=moment: _apply_edit(on_vault, die_at(moment))))

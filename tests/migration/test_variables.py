@@ -35,7 +35,7 @@ def test_every_variable_is_found_where_it_was_migrated_to(
     config = HybridConfig(Secrets("vault", service=service))
     elsewhere = HybridConfig(Secrets("memory", service=service))  # as in a container, with the variables only
     for variable, value in KEPT[service].items():
-        name = standard_names.name_of(service, variable)
+        name = standard_names.name_for_variable(service, variable)
         assert config.resolve(name) == value
         monkeypatch.setenv(variable, value)
         assert elsewhere.resolve(name) == value
@@ -58,7 +58,7 @@ def test_only_the_guide_s_service_has_the_guide_s_names(command: CommandLine) ->
 @pytest.mark.parametrize("service", [OWN, standard_names.SERVICE])
 def test_a_name_leads_back_to_its_variable(service: str, variable: str) -> None:
     theirs = {"DB_HOST": "DATABASE_HOST", "JWT_SIGNING_KEY": "JWT_SECRET"} if service == standard_names.SERVICE else {}
-    assert standard_names.variable_of(service, standard_names.name_of(service, variable)) == theirs.get(
+    assert standard_names.variable_for_name(service, standard_names.name_for_variable(service, variable)) == theirs.get(
         variable, variable
     )
 

@@ -8,7 +8,7 @@ from types import FrameType
 import pytest
 
 from factorywager.formats.document import Document
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from migration.workshop import Workshop
 
 
@@ -16,13 +16,15 @@ from migration.workshop import Workshop
     ("treatment", "parses"),
     [
         # 1. the values; 2. a copy with a marker in each place, which proves that the places are the values' places
-        (Treatment.KEEP, 2),
+        (FileTreatment.KEEP, 2),
         # 3. the file as it is to be, which proves that it says what it should, and that nothing else in it has changed
-        (Treatment.BLANK, 3),
-        (Treatment.REPLACE, 3),
+        (FileTreatment.BLANK, 3),
+        (FileTreatment.REPLACE, 3),
     ],
 )
-def test_a_file_is_parsed_as_often_as_its_proof_needs(on_vault: Workshop, treatment: Treatment, parses: int) -> None:
+def test_a_file_is_parsed_as_often_as_its_proof_needs(
+    on_vault: Workshop, treatment: FileTreatment, parses: int
+) -> None:
     on_vault.file.write_text("ONE=made-up-1\nTWO='made up 2'\n")
     parsed: list[str] = []
 

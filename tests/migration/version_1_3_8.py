@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Final, Literal, TypeAlias
 
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import Records
-from factorywager.ledger.sealed import prepare
+from factorywager.ledger.records import JournalReader
+from factorywager.ledger.sealed import make_record_directory
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
 from factorywager.stores.store import Options
@@ -99,14 +99,16 @@ def leave(
 def left_in_records(workshop: Workshop) -> list[str]:
     """The names that are left in that version's part of the records' vault."""
     with workshop.operations() as operations:
-        records = Records.of(operations, MIGRATIONS)
+        records = JournalReader.of(operations, MIGRATIONS)
         return [info.name for info in run(records.vault.list(SERVICE, records.terms()))]
 
 
 def vault_of(workshop: Workshop) -> list[bytes]:
     """The bytes of the records' vault."""
     with workshop.operations() as operations:
-        return [path.read_bytes() for path in sorted(Path(Records.of(operations, MIGRATIONS).directory).iterdir())]
+        return [
+            path.read_bytes() for path in sorted(Path(JournalReader.of(operations, MIGRATIONS).directory).iterdir())
+        ]
 
 
 def _print(kind: bytes, data: bytes) -> str:
@@ -115,8 +117,8 @@ def _print(kind: bytes, data: bytes) -> str:
 
 def _write(workshop: Workshop, records: Mapping[str, bytes]) -> None:
     with workshop.operations() as operations:
-        vault, terms = (of := Records.of(operations, MIGRATIONS)).vault, of.terms
-        prepare(of.directory)
+        vault, terms = (of := JournalReader.of(operations, MIGRATIONS)).vault, of.terms
+        make_record_directory(of.directory)
         run(vault.admin.ensure(Mode.SEALED, terms()))
         run(vault.set_many(SERVICE, {name: Secret(raw) for name, raw in records.items()}, terms(), Options()))
         vault.close()

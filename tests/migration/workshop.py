@@ -13,11 +13,11 @@ from dotenv import dotenv_values
 
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.flow.progress import OnProgress, Progress, ignore
-from factorywager.migration.migrations import Job, Migrations
-from factorywager.migration.plan import Treatment
-from factorywager.migration.selection import Selection, select
-from factorywager.migration.transaction import Tally
+from factorywager.flow.progress import OnProgress, Progress, ignore_progress
+from factorywager.migration.migrations import MigrationJob, Migrator
+from factorywager.migration.plan import FileTreatment
+from factorywager.migration.selection import MigrationSelection, select_values
+from factorywager.migration.transaction import MigrationProgress
 from factorywager.operations import Operations
 from factorywager.project import value_files as source
 from factorywager.stores.store import Store
@@ -50,27 +50,33 @@ class Workshop(NamedTuple):
     # --- the verbs ----------------------------------------------------------------------------
 
     def migrate(
-        self, treatment: Treatment = Treatment.BLANK, progress: OnProgress = ignore, *, force: bool = False
-    ) -> Tally:
-        tally = Tally()
+        self,
+        treatment: FileTreatment = FileTreatment.BLANK,
+        progress: OnProgress = ignore_progress,
+        *,
+        force: bool = False,
+    ) -> MigrationProgress:
+        tally = MigrationProgress()
         with self.migrations() as migrations:
-            read = run(source.read(str(self.file), None, Deadline(60)))
-            job = Job(self.service, select([read], Selection(every=True), self.service), treatment, force)
+            read = run(source.read_value_file(str(self.file), None, Deadline(60)))
+            job = MigrationJob(
+                self.service, select_values([read], MigrationSelection(every=True), self.service), treatment, force
+            )
             run(migrations.migrate(job, tally, progress=progress))
         return tally
 
-    def resume(self, progress: OnProgress = ignore) -> bool:
+    def resume(self, progress: OnProgress = ignore_progress) -> bool:
         """Whether there was anything to resume."""
         with self.migrations() as migrations:
-            if not any(journal.unfinished for journal in run(migrations.journals())):
+            if not any(journal.unfinished for journal in run(migrations.list_journals())):
                 return False
             run(migrations.resume(progress=progress))
             return True
 
-    def undo(self, progress: OnProgress = ignore, *, force: bool = False) -> bool:
+    def undo(self, progress: OnProgress = ignore_progress, *, force: bool = False) -> bool:
         """Whether there was anything to take back."""
         with self.migrations() as migrations:
-            if not run(migrations.journals()):
+            if not run(migrations.list_journals()):
                 return False
             run(migrations.undo(force=force, progress=progress))
             return True
@@ -80,9 +86,9 @@ class Workshop(NamedTuple):
             return len(run(migrations.forget()))
 
     @contextmanager
-    def migrations(self, now: int = NOW) -> Iterator[Migrations]:
+    def migrations(self, now: int = NOW) -> Iterator[Migrator]:
         with self.operations() as operations:
-            migrations = Migrations(operations, lambda _: Operations(self.make(), timeout=60), now)
+            migrations = Migrator(operations, lambda _: Operations(self.make(), timeout=60), now)
             try:
                 yield migrations
             finally:

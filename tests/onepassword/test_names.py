@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
-from factorywager.stores.onepassword.names import TOP, ref_of, title_of
+from factorywager.stores.onepassword.names import ROOT_SERVICE, decode_ref, encode_title
 
 TEXTS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), min_size=1, max_size=12)
 ODD = st.text("aA4/%2F ", min_size=1, max_size=6)
@@ -14,18 +14,18 @@ ODD = st.text("aA4/%2F ", min_size=1, max_size=6)
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
 def test_every_entry_has_a_title_and_comes_back(service: str, name: str) -> None:
-    assert ref_of(title_of(Ref(service, name))) == Ref(service, name)
+    assert decode_ref(encode_title(Ref(service, name))) == Ref(service, name)
 
 
 @given(title=TEXTS | ODD)
 def test_every_title_is_an_entry(title: str) -> None:
-    ref = ref_of(title)
+    ref = decode_ref(title)
     assert ref is not None
-    assert title_of(ref) == title
+    assert encode_title(ref) == title
 
 
 def test_names_that_people_see() -> None:
-    assert title_of(Ref("shop", "DB_URL")) == "shop/DB_URL"
-    assert title_of(Ref("com.example/mail", "me@example.com")) == "com.example%2Fmail/me@example.com"
-    assert ref_of("Shop / Database") == Ref(TOP, "Shop / Database")
-    assert ref_of("") is None
+    assert encode_title(Ref("shop", "DB_URL")) == "shop/DB_URL"
+    assert encode_title(Ref("com.example/mail", "me@example.com")) == "com.example%2Fmail/me@example.com"
+    assert decode_ref("Shop / Database") == Ref(ROOT_SERVICE, "Shop / Database")
+    assert decode_ref("") is None

@@ -153,7 +153,7 @@ def test_a_pod_of_kubernetes(
         server.api("POST", "auth/kubernetes/role/app", {**bound, "token_policies": ["all"]})
         monkeypatch.setenv("BAO_AUTH_METHOD", "kubernetes")
         monkeypatch.setenv("BAO_AUTH_ROLE", "app")
-        monkeypatch.setattr(access, "_POD", str(tmp_path / "token"))
+        monkeypatch.setattr(access, "_POD_TOKEN_PATH", str(tmp_path / "token"))
         with pytest.raises(AuthenticationError, match="no Kubernetes service account token"):
             log_in("").get(SERVICE, "token")
         (tmp_path / "token").write_text(token)
@@ -181,7 +181,7 @@ def test_a_wrapping_token_that_somebody_else_has_opened(log_in: Callable[..., Se
 def test_a_token_is_renewed_and_a_dead_one_replaced(
     log_in: Callable[..., Secrets], server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(identity, "_EARLY", 0)  # due at once
+    monkeypatch.setattr(identity, "_RENEW_FRACTION", 0)  # due at once
     secrets = log_in("user")
     secrets.set(SERVICE, "token", "one")
 

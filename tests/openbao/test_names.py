@@ -12,10 +12,10 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.model.settings import Settings
-from factorywager.stores.openbao.access import access
-from factorywager.stores.openbao.answers import ahead
-from factorywager.stores.openbao.paths import path_of, ref_of
-from factorywager.stores.openbao.place import OpenBaoPlace, place
+from factorywager.stores.openbao.access import build_access
+from factorywager.stores.openbao.answers import make_future_index
+from factorywager.stores.openbao.paths import decode_ref, encode_path
+from factorywager.stores.openbao.place import OpenBaoLocation, parse_location
 from factorywager.stores.openbao.session import OpenBaoSession
 from factorywager.stores.registry import PROVIDERS, open_store
 from factorywager.stores.store import Terms
@@ -24,18 +24,22 @@ from factorywager.stores.store import Terms
 @pytest.mark.parametrize(
     ("text", "address", "expected"),
     [
-        ("bao.example", None, OpenBaoPlace(("https://bao.example:8200",), "secret")),
-        ("bao.example:443/team/kv/", "https://other", OpenBaoPlace(("https://bao.example:443",), "team/kv")),
-        ("a,b:1,a:8200", None, OpenBaoPlace(("https://a:8200", "https://b:1"), "secret")),
-        ("[::1]:5/x", None, OpenBaoPlace(("https://[::1]:5",), "x")),
-        ("", "https://a:1,https://b/", OpenBaoPlace(("https://a:1", "https://b:443"), "secret")),
-        ("", "http://localhost,http://0.0.0.0:1", OpenBaoPlace(("http://localhost:80", "http://0.0.0.0:1"), "secret")),
-        ("", "https://vault_1:/a/", OpenBaoPlace(("https://vault_1:443/a",), "secret")),
-        ("/kv", "http://127.0.0.1:8200/", OpenBaoPlace(("http://127.0.0.1:8200",), "kv")),
+        ("bao.example", None, OpenBaoLocation(("https://bao.example:8200",), "secret")),
+        ("bao.example:443/team/kv/", "https://other", OpenBaoLocation(("https://bao.example:443",), "team/kv")),
+        ("a,b:1,a:8200", None, OpenBaoLocation(("https://a:8200", "https://b:1"), "secret")),
+        ("[::1]:5/x", None, OpenBaoLocation(("https://[::1]:5",), "x")),
+        ("", "https://a:1,https://b/", OpenBaoLocation(("https://a:1", "https://b:443"), "secret")),
+        (
+            "",
+            "http://localhost,http://0.0.0.0:1",
+            OpenBaoLocation(("http://localhost:80", "http://0.0.0.0:1"), "secret"),
+        ),
+        ("", "https://vault_1:/a/", OpenBaoLocation(("https://vault_1:443/a",), "secret")),
+        ("/kv", "http://127.0.0.1:8200/", OpenBaoLocation(("http://127.0.0.1:8200",), "kv")),
     ],
 )
-def test_places(text: str, address: str | None, expected: OpenBaoPlace) -> None:
-    assert place(text, address) == expected
+def test_places(text: str, address: str | None, expected: OpenBaoLocation) -> None:
+    assert parse_location(text, address) == expected
 
 
 @pytest.mark.parametrize(
@@ -55,7 +59,7 @@ def test_places(text: str, address: str | None, expected: OpenBaoPlace) -> None:
 )
 def test_places_that_cannot_be(text: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        place(text, None)
+        parse_location(text, None)
     assert caught.value.hint
     assert "made-up" not in str(caught.value)
 
@@ -75,7 +79,7 @@ def test_places_that_cannot_be(text: str) -> None:
 )
 def test_unsupported_settings_are_named(environment: dict[str, str], message: str) -> None:
     with pytest.raises(ArgumentValueError, match=message):
-        access("", environment)
+        build_access("", environment)
 
 
 @pytest.mark.parametrize("name", ["CONFIG_PATH", "TOKEN_PATH", "HEADERS", "SRV_LOOKUP"])
@@ -86,7 +90,7 @@ def test_an_untrusted_project_cannot_redirect_credentials(name: str) -> None:
 
 def test_a_redirect_that_is_not_followed_is_named() -> None:
     session = OpenBaoSession("", {"VAULT_ADDR": "https://standby.example"})
-    session.move_on(location="https://active.example:8200/v1/secret/data/a")
+    session.switch_node(location="https://active.example:8200/v1/secret/data/a")
     with pytest.raises(DeadlineError) as caught:
         run(session.pause(1, Terms(Deadline(0), False)))
     assert "redirects to https://active.example:8200" in caught.value.hint
@@ -105,16 +109,16 @@ _TEXTS = st.text(st.sampled_from("ab/%.\n 2F\N{BYTE ORDER MARK}é"), min_size=1,
 @given(_TEXTS, _TEXTS, _TEXTS, _TEXTS)
 def test_every_entry_has_a_path_of_its_own(service: str, name: str, other: str, another: str) -> None:
     ref = Ref(service, name)
-    path = path_of(ref)
-    assert ref_of(path) == ref
+    path = encode_path(ref)
+    assert decode_ref(path) == ref
     assert path.isprintable()
     assert not {"", ".", ".."} & set(path.split("/"))
-    assert (path_of(Ref(other, another)) == path) == (Ref(other, another) == ref)
+    assert (encode_path(Ref(other, another)) == path) == (Ref(other, another) == ref)
 
 
 @pytest.mark.parametrize("path", ["a%2Fb/c", "100%/x", "a/%ff", "a/%00", "a//b"])
 def test_paths_that_no_entry_has(path: str) -> None:
-    assert ref_of(path) is None
+    assert decode_ref(path) is None
 
 
 def test_the_state_that_every_server_passes_on() -> None:
@@ -124,9 +128,11 @@ def test_the_state_that_every_server_passes_on() -> None:
     def index(**said: object) -> str:
         return base64.b64encode(json.dumps(said).encode()).decode()
 
-    asked = json.loads(base64.b64decode(ahead(index(cluster="a", value="99"))))
+    asked = json.loads(base64.b64decode(make_future_index(index(cluster="a", value="99"))))
     assert asked["cluster"] == "a"
     assert int(asked["value"]) > 1 << 60
-    assert ahead(ahead(index(cluster="a", value="99"))) == ahead(index(cluster="a", value="100"))
+    assert make_future_index(make_future_index(index(cluster="a", value="99"))) == make_future_index(
+        index(cluster="a", value="100")
+    )
     for unknown in ("", "not Base64", index(), index(cluster="a", value=3), index(cluster=None, value="3")):
-        assert ahead(unknown) == unknown
+        assert make_future_index(unknown) == unknown

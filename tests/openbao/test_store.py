@@ -103,7 +103,7 @@ def test_the_command_line_finds_the_server(
 def test_a_server_that_is_far_away_is_asked_for_several_at_a_time(
     secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(remote, "_FAR", -1)
+    monkeypatch.setattr(remote, "_PARALLEL_THRESHOLD", -1)
     values = {f"name{number}": f"value {number}" for number in range(20)}
     secrets.set_many("com.example.far", values)
     assert secrets.get_many("com.example.far") == values

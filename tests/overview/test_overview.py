@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.broker.uses import Uses
+from factorywager.broker.uses import RuleUsageLog
 from factorywager.cli.main import main
 from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow.blocking import run
@@ -21,10 +21,10 @@ from factorywager.ledger import leaks
 from factorywager.model import Ref
 from factorywager.model.ref import is_reserved
 from factorywager.operations import Operations
-from factorywager.overview.gathering import Gathering, Subject
+from factorywager.overview.gathering import OverviewBuilder, OverviewScope
 from factorywager.overview.overview import Overview
-from factorywager.overview.wording import unknown
-from factorywager.project.project import load
+from factorywager.overview.wording import list_unchecked
+from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
@@ -55,9 +55,9 @@ def shop(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> CommandLine:
 
 def _overview(*, everywhere: bool = False) -> Overview:
     with closing(Operations(VaultStore())) as operations:
-        project = load(None, (), os.environ, "1")
+        project = load_project(None, (), os.environ, "1")
         resolver = Resolver(project, operations, environment=os.environ)
-        subject = Subject(
+        subject = OverviewScope(
             operations,
             (SERVICE,),
             None,
@@ -66,7 +66,7 @@ def _overview(*, everywhere: bool = False) -> Overview:
             lambda name: Operations(VaultStore()),
             timedelta(days=90),
         )
-        return run(Gathering(subject, datetime.now(UTC)).all())
+        return run(OverviewBuilder(subject, datetime.now(UTC)).build())
 
 
 def test_the_project_and_its_entries(shop: CommandLine) -> None:
@@ -78,8 +78,8 @@ def test_the_project_and_its_entries(shop: CommandLine) -> None:
     assert overview.variables == {token: "API_TOKEN"}
     assert overview.missing == ["MISSING"]
     assert overview.governed == {token}
-    assert overview.needy == []
-    assert len(unknown(overview)) == 2  # nothing was searched, and there is no audit log
+    assert overview.needing_attention == []
+    assert len(list_unchecked(overview)) == 2  # nothing was searched, and there is no audit log
     assert [info.name for info in _overview(everywhere=True).entries] == ["other", "api-token"]
 
 
@@ -87,7 +87,7 @@ def test_no_value_is_read(shop: CommandLine) -> None:
     assert main(["audit", "on", "--quiet"]) == 0
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
-        run(leaks.note(operations, {token: "a public page"}, int(time.time())))
+        run(leaks.record_leaks(operations, {token: "a public page"}, int(time.time())))
     assert shop("status", "--all").status == 0
     records: list[dict[str, Any]] = json.loads(shop("audit", "show", "--json").out)
     heard = [each for each in records if each["command"] == "status"]
@@ -100,21 +100,21 @@ def test_no_value_is_read(shop: CommandLine) -> None:
 def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
-        run(leaks.note(operations, {token: "a public page"}, int(time.time())))
-    (needy,) = _overview().needy
+        run(leaks.record_leaks(operations, {token: "a public page"}, int(time.time())))
+    (needy,) = _overview().needing_attention
     assert (needy.why, needy.ref) == (AttentionReason.LEAKED, token)
     assert "`fw rotate API_TOKEN --leaked`" in needy.detail
     assert main(["set", "api-token", "made-up-5Tr8wQ27", "--quiet"]) == 0
-    (needy,) = _overview().needy
+    (needy,) = _overview().needing_attention
     assert "`fw revoke API_TOKEN`" in needy.detail
 
 
 def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> None:
-    uses = Uses(os.path.realpath(shop.directory))
-    uses.note("refused", "API_TOKEN", "POST api.example.com/orders")
-    uses.note("refused", "API_TOKEN", "GET api.example.com")  # which a rule allows by now
-    uses.note("refused", "GONE", "GET api.example.com")
-    (needy,) = _overview().needy
+    uses = RuleUsageLog(os.path.realpath(shop.directory))
+    uses.record("refused", "API_TOKEN", "POST api.example.com/orders")
+    uses.record("refused", "API_TOKEN", "GET api.example.com")  # which a rule allows by now
+    uses.record("refused", "GONE", "GET api.example.com")
+    (needy,) = _overview().needing_attention
     assert needy.why is AttentionReason.REFUSED
     assert "`fw rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
     found = json.loads(shop("status", "--json").out)["found"]
@@ -138,15 +138,15 @@ def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
         raise ArgumentValueError("invalid manifest")
 
     with closing(Operations(VaultStore())) as operations:
-        subject = Subject(
+        subject = OverviewScope(
             operations, (SERVICE,), None, True, broken, lambda name: Operations(VaultStore()), timedelta(days=90)
         )
-        gathering = Gathering(subject, datetime.now(UTC))
-        for name, part in gathering.parts():
+        gathering = OverviewBuilder(subject, datetime.now(UTC))
+        for name, part in gathering.list_steps():
             try:
                 run(part)
             except FactoryWagerError as error:
-                gathering.miss(name, error)
+                gathering.record_failure(name, error)
     assert len(gathering.overview.entries) == 2
     assert gathering.overview.unknown[0] == "could not check the manifest: invalid manifest"
 
@@ -166,7 +166,7 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     ]
     verbose = shop("status", "--verbose").err
     assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))
-    Uses(os.path.realpath(shop.directory)).note("refused", "API_TOKEN", "POST api.example.com/orders")
+    RuleUsageLog(os.path.realpath(shop.directory)).record("refused", "API_TOKEN", "POST api.example.com/orders")
     done = shop("status")
     assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]

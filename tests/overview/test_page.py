@@ -7,9 +7,9 @@ from html.parser import HTMLParser
 
 import pytest
 
-from factorywager.cli.output import shown
+from factorywager.cli.output import escape_text
 from factorywager.model import Info
-from factorywager.overview.page import html
+from factorywager.overview.page import render_html
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 
@@ -33,7 +33,7 @@ class _Tags(HTMLParser):
 
 
 def test_the_page_says_what_the_command_says() -> None:
-    page = html(overview(), shown)
+    page = render_html(overview(), escape_text)
     found = _Tags(page)
     for text in ("3 need attention", "blocked", "expires on 2026-12-03", "state-password", "GITHUB_TOKEN"):
         assert text in found.text
@@ -41,7 +41,7 @@ def test_the_page_says_what_the_command_says() -> None:
 
 
 def test_the_page_loads_nothing() -> None:
-    page = html(overview(), shown)
+    page = render_html(overview(), escape_text)
     assert not re.search(r"https?:|url\(|@import", page)
     names = {name for _, attributes in _Tags(page).tags for name in attributes}
     assert names.isdisjoint({"src", "href", "onclick", "onload"})
@@ -50,7 +50,7 @@ def test_the_page_loads_nothing() -> None:
 
 def test_a_name_is_no_markup() -> None:
     name = "<script>alert(1)</script>\u202e&`x`"
-    found = _Tags(html(overview(entries=[Info(SHOP, name, "vault", NOW, NOW)]), shown))
+    found = _Tags(render_html(overview(entries=[Info(SHOP, name, "vault", NOW, NOW)]), escape_text))
     assert "script" not in {tag for tag, _ in found.tags}
     assert "<script>alert(1)</script>\\u202e&`x`" in found.text
 

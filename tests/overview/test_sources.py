@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.reader import read
+from factorywager.cli.reader import parse_options
 from factorywager.model import Ref
 from factorywager.overview.overview import Overview
-from factorywager.ui.actions import ACTIONS, Selection
-from factorywager.ui.source import Source
+from factorywager.ui.actions import ACTIONS, ActionContext
+from factorywager.ui.source import OverviewSource
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.long
@@ -78,12 +78,12 @@ def test_an_action_goes_to_the_store_of_its_row(shared: CommandLine, monkeypatch
     monkeypatch.chdir(shared.directory)
     monkeypatch.setenv("GIVEN", TOKEN)
     seen: list[Overview] = []
-    with closing(Source(read(CommonOptions, [], "fw"))) as source:
+    with closing(OverviewSource(parse_options(CommonOptions, [], "fw"))) as source:
         source.gather(seen.append, anew=False)
         overview = seen[-1]
-        assert source.details(overview, Ref(overview.services[0], "api-token")).sources
+        assert source.read_details(overview, Ref(overview.services[0], "api-token")).sources
     words = {
-        (variable, action.key): action.words(Selection(overview, ref=ref))
+        (variable, action.key): action.words(ActionContext(overview, ref=ref))
         for ref, variable in overview.variables.items()
         for action in ACTIONS
     }

@@ -17,9 +17,9 @@ import pytest
 from factorywager.errors import DeadlineError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.transports import processes
-from factorywager.transports.child import Child
-from factorywager.transports.detached import leave_running
-from factorywager.transports.processes import Command, Run, find, python
+from factorywager.transports.child import ChildProcess
+from factorywager.transports.detached import start_detached
+from factorywager.transports.processes import Command, RunProcess, find_program, python_argv
 from harness.process import eventually
 
 pytestmark = pytest.mark.external
@@ -28,11 +28,11 @@ ENVIRONMENT = {"PATH": os.environ["PATH"]}
 
 
 def code(text: str) -> Command:
-    return Command(python("-c", text), ENVIRONMENT)
+    return Command(python_argv("-c", text), ENVIRONMENT)
 
 
 def run(text: str, seconds: float = 20.0, **options: object) -> tuple[int, bytes, str]:
-    return Run(code(text), Deadline(seconds), **options).perform()  # type: ignore[arg-type]
+    return RunProcess(code(text), Deadline(seconds), **options).perform()  # type: ignore[arg-type]
 
 
 def is_alive(pid: int) -> bool:
@@ -124,7 +124,7 @@ def test_a_child_that_left_the_group_holds_nothing_up(tmp_path: Path) -> None:
 
 def test_what_a_program_has_started_ends_with_it() -> None:
     text = "import os, signal, sys\npid = os.fork()\nif pid: print(pid, flush=True)\nsignal.pause()"
-    with Child(code(text)) as child:
+    with ChildProcess(code(text)) as child:
         line = next(child.lines(10.0))
         assert is_alive(int(line))
     eventually(lambda: not is_alive(int(line)), "its child ends")
@@ -132,18 +132,18 @@ def test_what_a_program_has_started_ends_with_it() -> None:
 
 def test_a_program_that_is_missing_or_cannot_be_run(tmp_path: Path) -> None:
     with pytest.raises(PlatformError, match="not found in PATH") as caught:
-        find("no-such-program", ENVIRONMENT)
+        find_program("no-such-program", ENVIRONMENT)
     assert caught.value.hint == "install no-such-program"
     text = tmp_path / "text"
     text.write_text("not a program")
     with pytest.raises(PlatformError, match="not found in PATH"):
-        find("text", {"PATH": str(tmp_path)})
+        find_program("text", {"PATH": str(tmp_path)})
     for command in (Command([str(text)], {}), Command([str(tmp_path / "none")], {})):
         with pytest.raises(PlatformError, match="cannot run"):
-            Run(command, Deadline(5)).perform()
+            RunProcess(command, Deadline(5)).perform()
     text.chmod(0o755)
     with pytest.raises(PlatformError, match=r"cannot run \S+: exec format error"):
-        Run(Command([find("text", {"PATH": str(tmp_path)})], {}), Deadline(5)).perform()
+        RunProcess(Command([find_program("text", {"PATH": str(tmp_path)})], {}), Deadline(5)).perform()
 
 
 def test_a_program_is_never_looked_for_in_the_current_directory(
@@ -154,9 +154,9 @@ def test_a_program_is_never_looked_for_in_the_current_directory(
     monkeypatch.chdir(tmp_path)
     for path in (".", "", f"{os.pathsep}."):
         with pytest.raises(PlatformError):
-            find("git", {"PATH": path})
+            find_program("git", {"PATH": path})
     with pytest.raises(ValueError, match="absolute"):
-        Child(Command(["git"], {}))
+        ChildProcess(Command(["git"], {}))
 
 
 def test_nothing_is_inherited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -165,7 +165,7 @@ def test_nothing_is_inherited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     os.set_inheritable(leak, True)
     try:
         text = "import os; print(sorted(os.environ), os.getcwd(), sorted(map(int, os.listdir('/proc/self/fd')))[:4])"
-        done = Run(Command(python("-c", text), {"ONLY": "x"}, str(tmp_path)), Deadline(20)).perform()
+        done = RunProcess(Command(python_argv("-c", text), {"ONLY": "x"}, str(tmp_path)), Deadline(20)).perform()
     finally:
         os.close(leak)
     names, _, rest = done.output.decode().partition("] ")
@@ -175,12 +175,14 @@ def test_nothing_is_inherited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
 
 def test_python_is_isolated(tmp_path: Path) -> None:
     (tmp_path / "json.py").write_text("raise SystemExit(9)")
-    command = Command(python("-m", "json.tool", "--help"), {"PYTHONPATH": str(tmp_path)}, str(tmp_path))
-    assert Run(command, Deadline(20)).perform().status == 0
+    command = Command(python_argv("-m", "json.tool", "--help"), {"PYTHONPATH": str(tmp_path)}, str(tmp_path))
+    assert RunProcess(command, Deadline(20)).perform().status == 0
 
 
 def test_a_conversation() -> None:
-    with Child(code("for line in iter(input, 'end'): print(line.upper(), flush=True)"), given="pipe") as child:
+    with ChildProcess(
+        code("for line in iter(input, 'end'): print(line.upper(), flush=True)"), input_source="pipe"
+    ) as child:
         lines = child.lines(10.0)
         for word in (b"one", b"two"):
             child.write(word + b"\n")
@@ -194,21 +196,21 @@ def test_a_conversation() -> None:
 
 def test_a_program_may_finish_once_its_input_has_ended(tmp_path: Path) -> None:
     text = f"import sys; sys.stdin.read(); open({str(tmp_path / 'done')!r}, 'w')"
-    with Child(code(text), given="pipe", patience=20.0):
+    with ChildProcess(code(text), input_source="pipe", exit_timeout=20.0):
         pass
     assert (tmp_path / "done").exists()
 
 
 def test_one_programs_output_is_anothers_input() -> None:
     with (
-        Child(code("print('a' * 100_000)")) as first,
-        Child(code("import sys; print(len(sys.stdin.read()))"), given=first) as second,
+        ChildProcess(code("print('a' * 100_000)")) as first,
+        ChildProcess(code("import sys; print(len(sys.stdin.read()))"), input_source=first) as second,
     ):
         assert list(second.lines(20.0)) == [b"100001"]
 
 
 def test_a_silent_program() -> None:
-    with Child(code("import signal; signal.pause()")) as child:
+    with ChildProcess(code("import signal; signal.pause()")) as child:
         assert child.read(memoryview(bytearray(10)), Deadline(0.1)) is None
         with pytest.raises(DeadlineError, match="produced no output"):
             next(child.lines(0.1))
@@ -218,18 +220,18 @@ def test_in_asyncio_a_program_that_is_being_started_ends_with_its_task(monkeypat
     before = children()
     started, cancelled = threading.Event(), threading.Event()
 
-    class Slow(Child):
+    class Slow(ChildProcess):
         def __enter__(self) -> Self:
             child = super().__enter__()
             started.set()
             assert cancelled.wait(60)
             return child
 
-    monkeypatch.setattr(processes, "Child", Slow)
+    monkeypatch.setattr(processes, "ChildProcess", Slow)
 
     async def main() -> None:
         task = asyncio.create_task(
-            Run(code("import signal; signal.pause()"), Deadline(60)).perform_async()  # type: ignore[arg-type]
+            RunProcess(code("import signal; signal.pause()"), Deadline(60)).perform_async()  # type: ignore[arg-type]
         )
         while not started.is_set():
             await asyncio.sleep(0)
@@ -247,8 +249,8 @@ def test_in_asyncio_a_program_ends_with_its_task(tmp_path: Path) -> None:
     text = f"import os, signal; open({str(note)!r}, 'w').write(str(os.getpid())); signal.pause()"
 
     async def main() -> None:
-        assert (await Run(code("print('done')"), Deadline(20)).perform_async()).output == b"done\n"
-        task = asyncio.create_task(Run(code(text), Deadline(60)).perform_async())  # type: ignore[arg-type]
+        assert (await RunProcess(code("print('done')"), Deadline(20)).perform_async()).output == b"done\n"
+        task = asyncio.create_task(RunProcess(code(text), Deadline(60)).perform_async())  # type: ignore[arg-type]
         while not (note.exists() and note.read_text()):
             await asyncio.sleep(0)
         task.cancel()
@@ -263,7 +265,7 @@ def test_where_the_kernel_has_no_process_descriptors(monkeypatch: pytest.MonkeyP
     """As on macOS."""
     monkeypatch.delattr(os, "pidfd_open")
     test_a_program_that_ends()
-    with Child(
+    with ChildProcess(
         code("import os, signal\nif os.fork() == 0: signal.pause()\nos.write(1, b'said'); os._exit(0)")
     ) as child:
         read = [child.read(memoryview(bytearray(10)), Deadline(20)) for _ in range(2)]
@@ -307,4 +309,4 @@ assert sys.platform == "linux", "/proc is what these tests look at"
 
 def test_one_that_was_to_go_on_and_neither_reads_nor_answers() -> None:
     with pytest.raises(DeadlineError):
-        leave_running(code("import signal; signal.pause()"), [bytes(1 << 20)], 0.2)
+        start_detached(code("import signal; signal.pause()"), [bytes(1 << 20)], 0.2)

@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.cli.main import main
 from factorywager.flow.progress import Progress
-from factorywager.project.needs.usage import used
+from factorywager.project.needs.usage import find_env_reads
 from harness.command_line import CommandLine
 from harness.terminal import Terminal, at_terminal
 
@@ -196,7 +196,7 @@ def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:
     for name in ("a.py", "b.sh", "c.txt"):
         (tmp_path / name).write_text("import os\nos.environ['TOKEN']\n")
     said: list[Progress] = []
-    assert [each.place for each in used(str(tmp_path), print, said.append)] == ["a.py:2"]
+    assert [each.place for each in find_env_reads(str(tmp_path), print, said.append)] == ["a.py:2"]
     assert [one.done for one in said] == [1, 2, 3]
 
 

@@ -11,9 +11,14 @@ from typing import Any
 
 import pytest
 
-from factorywager.project.kinds.registry import read
-from factorywager.project.kinds.shapes import type_of
-from factorywager.project.manifest.writing import UnwritableError, add_declarations, declaration, value
+from factorywager.project.kinds.registry import parse_type
+from factorywager.project.kinds.shapes import infer_type
+from factorywager.project.manifest.writing import (
+    UneditableManifestError,
+    add_declarations,
+    format_declaration,
+    format_toml_value,
+)
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -453,7 +458,7 @@ def test_what_is_added_is_read_with_all_that_was_there(text: str) -> None:
 
 
 def test_a_table_on_one_line_is_refused() -> None:
-    with pytest.raises(UnwritableError):
+    with pytest.raises(UneditableManifestError):
         add_declarations("secrets = { A = {} }\n", {"B": {}})
 
 
@@ -470,8 +475,8 @@ def test_a_declaration_is_read_as_it_was_meant() -> None:
         "min_length": 3,
         "absent": True,
     }
-    assert tomllib.loads(declaration("A", said))["secrets"]["A"] == said
-    assert tomllib.loads(f"x = {value({})}")["x"] == {}
+    assert tomllib.loads(format_declaration("A", said))["secrets"]["A"] == said
+    assert tomllib.loads(f"x = {format_toml_value({})}")["x"] == {}
 
 
 # --- shapes ---------------------------------------------------------------------------------
@@ -506,10 +511,10 @@ def test_a_declaration_is_read_as_it_was_meant() -> None:
     ],
 )
 def test_the_shape_of_a_value_proposes_a_type_that_takes_it(name: str, text: str, expected: object) -> None:
-    proposed = type_of(name, text)
+    proposed = infer_type(name, text)
     assert proposed == expected
     if proposed is not None:
-        read(proposed).convert(text)
+        parse_type(proposed).convert(text)
 
 
 @pytest.mark.parametrize("treatment", ["--replace", "--keep"])

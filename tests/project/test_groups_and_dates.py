@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 import pytest
 
 from factorywager.project.manifest.compiled import Declaration
-from factorywager.project.manifest.policy import due
+from factorywager.project.manifest.policy import compute_due_date
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 
@@ -135,9 +135,9 @@ def test_a_policy_gives_a_date(
     def day(text: str | None) -> datetime | None:
         return None if text is None else datetime.fromisoformat(text).replace(tzinfo=UTC)
 
-    found = due(Declaration("A", said), day(modified), day(expires))
+    found = compute_due_date(Declaration("A", said), day(modified), day(expires))
     now = datetime(2026, 7, 1, tzinfo=UTC)
-    assert (None if found is None else found.said(now)) == expected
+    assert (None if found is None else found.describe(now)) == expected
 
 
 def test_check_and_explain_say_when_a_value_is_due(command: CommandLine) -> None:

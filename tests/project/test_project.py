@@ -13,7 +13,7 @@ from factorywager import __version__
 from factorywager.blocking import Secrets, resolve
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError, NotFoundError
 from factorywager.project import project as module
-from factorywager.project.project import Project, load
+from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
 from harness.parts import require
 
@@ -43,7 +43,7 @@ def _write(path: Path, text: str) -> Path:
 
 
 def _load(directory: Path, *named: str, environment: Mapping[str, str] | None = None) -> Project:
-    return load(str(directory), named, environment or {}, "1.4.0.dev0")
+    return load_project(str(directory), named, environment or {}, "1.4.0.dev0")
 
 
 def _names(directory: Path, *named: str, environment: Mapping[str, str] | None = None) -> list[str]:
@@ -146,7 +146,7 @@ def test_a_path_is_in_the_directory_of_the_file_that_names_it(repository: Path, 
     assert resolve("A", directory=repository / "api") == "of api"
     _write(repository / "api/factorywager.toml", source.replace('"mine.env"', '"~/home.env"'))
     _write(home / "home.env", "A=of the home directory\n")
-    Trust().allow(load(str(repository / "api"), [], os.environ, __version__))
+    Trust().allow(load_project(str(repository / "api"), [], os.environ, __version__))
     assert resolve("A", directory=repository / "api") == "of the home directory"
 
 
@@ -158,7 +158,7 @@ def test_parts_of_a_repository_share_its_entries_and_not_their_own(repository: P
     manifest = _load(repository / "api").manifest
     assert manifest.services == ["api", "org.all"]
     assert (manifest.services_of("OWN"), manifest.services_of("SHARED")) == (["api"], ["api", "org.all"])
-    assert (manifest.home_of("OWN"), manifest.home_of("SHARED")) == ("api", "org.all")
+    assert (manifest.find_home_service("OWN"), manifest.find_home_service("SHARED")) == ("api", "org.all")
     store = Secrets(store="vault")
     store.set("org.all", "shared", "of all")
     store.set("org.all", "own", "of the root")
@@ -176,7 +176,7 @@ def test_a_project_that_gets_another_service_has_no_longer_the_one_before(reposi
     _write(repository / "factorywager.toml", _HEAD + "[profiles.dev]\n[secrets.A]\n")
     _write(repository / "factorywager.dev.toml", '[project]\nservice = "org.p"\n')
     manifest = _load(repository, "dev").manifest
-    assert (manifest.project, manifest.services, manifest.home_of("A")) == ("p", ["org.p/dev"], "org.p/dev")
+    assert (manifest.project, manifest.services, manifest.find_home_service("A")) == ("p", ["org.p/dev"], "org.p/dev")
 
 
 def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) -> None:
@@ -242,8 +242,8 @@ def test_a_compiled_manifest_serves_until_a_file_changes_comes_or_goes(
     repository: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     compiled: list[str] = []
-    compile_anew = module._compiled
-    monkeypatch.setattr(module, "_compiled", lambda *given: compiled.append("") or compile_anew(*given))
+    compile_anew = module._compile
+    monkeypatch.setattr(module, "_compile", lambda *given: compiled.append("") or compile_anew(*given))
     file = _write(repository / "factorywager.toml", _HEAD + "[profiles.dev]\n[secrets.A]\n")
 
     def times(change: object = None) -> int:

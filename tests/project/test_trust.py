@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import AccessDeniedError
 from factorywager.project.manifest import effective
-from factorywager.project.project import Project, load
+from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
 
 
@@ -23,7 +23,7 @@ def file(own_environment: None, tmp_path: Path) -> Path:
 
 
 def _project(file: Path) -> Project:
-    return load(str(file.parent), (), os.environ, "1.4.0")
+    return load_project(str(file.parent), (), os.environ, "1.4.0")
 
 
 def test_what_was_allowed_holds_until_it_changes(file: Path) -> None:
@@ -96,15 +96,15 @@ web = { run = ["true"], scope = "web" }
 """
 
 
-@pytest.mark.parametrize("schema", [effective.SCHEMA, 1_000])
+@pytest.mark.parametrize("schema", [effective.COMPILED_SCHEMA_VERSION, 1_000])
 def test_what_was_allowed_with_a_released_version_stays_so(
     file: Path, schema: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If a later version compiles a project's file to something else, it has to know these digests all the same."""
-    monkeypatch.setattr(effective, "SCHEMA", schema)
+    monkeypatch.setattr(effective, "COMPILED_SCHEMA_VERSION", schema)
     file.write_text(_SHOP)
     project = _project(file)
-    record = Path(Trust().record(project) or "")
+    record = Path(Trust().locate_record(project) or "")
     record.parent.mkdir(0o700, parents=True)
     released = "826f0081b344a826aa686ffb82323e29b890819889e48c267f7627a93786506c"  # as a3c7766 wrote it
     record.write_text(json.dumps({"root": project.root, "digests": [released]}))

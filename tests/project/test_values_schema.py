@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from jsonschema import Draft202012Validator
 
-from factorywager.project.kinds.registry import read
-from factorywager.project.manifest.values import values_schema
-from factorywager.project.project import load
+from factorywager.project.kinds.registry import parse_type
+from factorywager.project.manifest.values import build_values_schema
+from factorywager.project.project import load_project
 
 _FILE = """\
 [project]
@@ -47,11 +47,11 @@ _GOOD = {
 
 def test_converted_values_are_as_the_schema_says(tmp_path: Path, own_environment: None) -> None:
     (tmp_path / "factorywager.toml").write_text(_FILE)
-    manifest = load(str(tmp_path), (), {}, "1.4.0").manifest
-    schema = values_schema(manifest)
+    manifest = load_project(str(tmp_path), (), {}, "1.4.0").manifest
+    schema = build_values_schema(manifest)
     Draft202012Validator.check_schema(schema)
     check = Draft202012Validator(schema)
-    values = {name: read(manifest.declarations[name].type).convert(text) for name, text in _GOOD.items()}
+    values = {name: parse_type(manifest.declarations[name].type).convert(text) for name, text in _GOOD.items()}
     assert list(check.iter_errors(values)) == []
     assert not check.is_valid({**values, "PORT": "8080"})
     assert not check.is_valid({**values, "KEY": "abc"})

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.needs.varlock import varlock
+from factorywager.project.needs.varlock import read_varlock
 from harness.command_line import CommandLine
 from harness.parts import node_home
 from harness.writers import peer
@@ -63,7 +63,7 @@ def _by_varlock(directory: Path, text: str) -> dict[str, bool]:
 
 
 def _by_us(text: str) -> dict[str, bool]:
-    return {said.variable: said.keys.get("secret", True) for said in varlock(text.encode(), ".env.schema")}
+    return {said.variable: said.keys.get("secret", True) for said in read_varlock(text.encode(), ".env.schema")}
 
 
 @pytest.mark.long

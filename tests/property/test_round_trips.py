@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from factorywager import Secret
 from factorywager.api.arguments import MISSING, read_ref, read_set
 from factorywager.blocking import Secrets
-from factorywager.chain.best_practices import advice
+from factorywager.chain.best_practices import list_violations
 from factorywager.model import Ref
 from harness.repeats import often
 from harness.samples import ODD_TEXTS
@@ -94,7 +94,7 @@ def test_a_secret_reveals_exactly_its_text_and_shows_none_of_it(value: str) -> N
 @settings(max_examples=300)
 @given(value=st.one_of(st.text(_CHARACTERS, max_size=2000), st.binary(max_size=2000)))
 def test_advice_never_fails_nor_quotes_the_value(value: str | bytes) -> None:
-    for sentence in advice(Ref("com.example", "n"), Secret(value)):
+    for sentence in list_violations(Ref("com.example", "n"), Secret(value)):
         assert len(value) < 8 or str(value) not in sentence
 
 
@@ -102,4 +102,4 @@ def test_advice_never_fails_nor_quotes_the_value(value: str | bytes) -> None:
 @pytest.mark.parametrize("piece", ["a: b ", "[[", '{"a": ', "a=b c\n", "- \n", "#\n", '"', "{ ", "a b\n", " \n"])
 def test_advice_takes_linear_time(piece: str) -> None:
     """A regular expression that backtracks would hang here: a value is whatever somebody stores."""
-    list(advice(Ref("com.example", "n"), Secret(piece * 500_000)))
+    list(list_violations(Ref("com.example", "n"), Secret(piece * 500_000)))

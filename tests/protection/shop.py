@@ -9,15 +9,15 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
-from factorywager.backup.file import opened
+from factorywager.backup.file import open_backup
 from factorywager.backup.lines import BackupEntry
 from factorywager.flow.blocking import run
-from factorywager.ledger.sealed import directories, vault_of
+from factorywager.ledger.sealed import list_record_directories, open_record_vault
 from factorywager.operations import Operations
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
-from factorywager.stores.whole import WholeEntry
+from factorywager.stores.whole import FullEntry
 from harness import protection
 from harness.backups import KEY, PUBLIC
 from harness.command_line import CommandLine, Done
@@ -95,21 +95,21 @@ class Shop:
             for service in {info.service for info in run(operations.list())}:
                 for name, value in run(operations.get_many(service)).items():
                     yield f"{service}/{name}", bytes(value.bytes)
-            vaults = [vault_of(directory, store) for directory in directories()]
+            vaults = [open_record_vault(directory, store) for directory in list_record_directories()]
             for vault in [*vaults, VaultStore()] if self.store == "vault" else vaults:
                 with closing(vault):
                     for whole in run(vault.snapshot(operations.terms())):
                         yield from _read_versions(vault.home, whole)
         for name in backups:
-            with opened(str(self.directory / name), lambda _: [KEY]) as backup:
-                for piece in backup.pieces():
+            with open_backup(str(self.directory / name), lambda _: [KEY]) as backup:
+                for piece in backup.read_items():
                     if isinstance(piece, BackupEntry):
                         yield from _read_versions(name, piece.whole)
         for top in (self.directory, Path(os.environ["HOME"])):
             yield from ((str(path), path.read_bytes()) for path in top.rglob("*") if path.is_file())
 
 
-def _read_versions(place: str, whole: WholeEntry) -> Iterator[tuple[str, bytes]]:
+def _read_versions(place: str, whole: FullEntry) -> Iterator[tuple[str, bytes]]:
     assert whole.present is not None
     for each in (*whole.former, whole.present):
         yield f"{place}: {whole.ref}", bytes(each.value.bytes)

@@ -22,7 +22,7 @@ from factorywager.cli.main import main
 from factorywager.errors import LockedError
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import Passphrase, PrivateKey
-from factorywager.ledger.sealed import directories, vault_of
+from factorywager.ledger.sealed import list_record_directories, open_record_vault
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import PROTECTION
 from factorywager.model.settings import Settings
@@ -92,7 +92,7 @@ def import_project(fw: Fw, store: Store) -> None:
 def read_everything(store: Store) -> bytes:
     """Every version of every entry and record, opened with the store's own key."""
     found = []
-    for each in (store, *(vault_of(directory, store) for directory in directories())):
+    for each in (store, *(open_record_vault(directory, store) for directory in list_record_directories())):
         with closing(Operations(each).stored().internally("test")) as operations:
             for info in run(operations.list()):
                 ref = Ref(info.service, info.name)
@@ -272,7 +272,7 @@ def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch:
         status, _, err = fw("protect", *arguments)
         assert status != 0
         assert message in err
-    monkeypatch.setattr("factorywager.stores.vault.entries.LONGEST_VALUE", 100)
+    monkeypatch.setattr("factorywager.stores.vault.entries.MAX_VALUE_SIZE", 100)
     assert "encryption makes a value larger" in fw("protect", name, "--passphrase-file", "phrase")[2]
     monkeypatch.setenv("FACTORYWAGER_BROKER", "1")
     assert "behind the broker" in fw("protect", "--undo", name)[2]

@@ -16,7 +16,7 @@ from factorywager.broker.commands.mcp import Options
 from factorywager.broker.commands.mcp_project import AgentProject
 from factorywager.broker.commands.mcp_tools import AgentTools
 from factorywager.cli.output import Output
-from factorywager.cli.reader import read
+from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError, CanceledError, LockedError
 from factorywager.model.ref import HELPERS
 from factorywager.stores.vault.store import VaultStore
@@ -234,14 +234,14 @@ def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) ->
 def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(brokered.directory)
-        project = AgentProject(Output(), read(Options, ["--store", "vault"], "fw mcp"))
-        now = project.now()
+        project = AgentProject(Output(), parse_options(Options, ["--store", "vault"], "fw mcp"))
+        now = project.take_snapshot()
         listed = AgentTools(project, Mock()).list_secrets()["result"]
     assert [each["name"] for each in listed if each.get("protected")] == ["GITHUB_TOKEN"]
     assert now.stored["GITHUB_TOKEN"] is True
     with pytest.raises(ArgumentValueError, match="GITHUB_TOKEN is protected"):
         now.check_sendable("GITHUB_TOKEN")
-    _, *words = project.behind(now, ["sh", "-c", 'echo "<${GITHUB_TOKEN-unset}>"'])
+    _, *words = project.build_run_argv(now, ["sh", "-c", 'echo "<${GITHUB_TOKEN-unset}>"'])
     assert "<unset>" in run_unasked(brokered, *words).screen
 
 

@@ -17,7 +17,7 @@ from factorywager.formats.age.plugins import PluginIdentity
 from factorywager.model import Secret
 from factorywager.protection import prompts
 from factorywager.protection.key_files import KeyFile, unwrap_with_key_file, wrap_to_key_file
-from factorywager.protection.prompts import Person
+from factorywager.protection.prompts import UserPrompter
 from factorywager.transports import age_plugin
 from harness.age_keys import create_age_key, create_ssh_key, run_age
 from harness.age_plugin_mock import PIN, encode_bech32, generate_key, install_plugin
@@ -67,7 +67,7 @@ def add_key(directory: Path, text: str | None = None) -> tuple[KeyFile, str]:
     """Return the way, and the warnings."""
     (directory / "key").write_text(text or generate_key()[0])
     warnings: list[str] = []
-    return wrap_to_key_file(KEY, str(directory / "key"), Person(""), warnings.append), "".join(warnings)
+    return wrap_to_key_file(KEY, str(directory / "key"), UserPrompter(""), warnings.append), "".join(warnings)
 
 
 @pytest.mark.parametrize(
@@ -97,7 +97,7 @@ def test_a_plugin_without_pin_or_touch_is_warned_of(
     assert "neither a PIN nor a touch" in warning
     assert (way.plugin, run_age("-d", "-i", way.path, stdin=way.wrapped).stdout) == (str(plugin), KEY)
     with pytest.raises(LockedError):
-        unwrap_with_key_file(way, Person("", allowed=False))
+        unwrap_with_key_file(way, UserPrompter("", allowed=False))
 
 
 @pytest.mark.long
@@ -110,7 +110,7 @@ def test_the_recorded_plugin_runs_and_its_messages_are_shown(
     other.write_text("#!/bin/sh\nexit 1\n")
     monkeypatch.setenv("PATH", str(other.parent))
     screen.text = ""
-    assert (unwrap_with_key_file(way, Person("purpose")), warning) == (KEY, "")
+    assert (unwrap_with_key_file(way, UserPrompter("purpose")), warning) == (KEY, "")
     assert screen.text == "purpose\nTouch your key?[2J\n"
 
 
@@ -123,14 +123,14 @@ def test_a_plugin_that_cannot_be_used_is_unavailable(
     def check_failure(behaviour: str, message: str) -> None:
         monkeypatch.setenv("MOCK_PLUGIN", behaviour)
         with pytest.raises(UnavailableError, match=message):
-            unwrap_with_key_file(way, Person(""))
+            unwrap_with_key_file(way, UserPrompter(""))
 
     screen.answers = ["n"]
     check_failure("unplugged", "its device is not connected")
     assert "Insert your key (y: Plugged in, n: Skip)" in screen.text
     check_failure("crash", "exited unexpectedly")
     check_failure("garbage", "invalid reply")
-    monkeypatch.setattr(age_plugin, "PATIENCE", 0.1)
+    monkeypatch.setattr(age_plugin, "PLUGIN_TIMEOUT", 0.1)
     check_failure("hang", "did not respond within 0.1 s")
     plugin.unlink()
     check_failure("", "age-plugin-mock is not installed")
@@ -146,10 +146,10 @@ def test_a_wrong_pin_is_asked_again_and_never_shown(
     monkeypatch.setenv("MOCK_PLUGIN", "pin")
     screen.answers = ["123456"] * 3
     with pytest.raises(AuthenticationError, match=r"wrong PIN \*\*\*"):
-        unwrap_with_key_file(way, Person(""))
+        unwrap_with_key_file(way, UserPrompter(""))
     assert (screen.answers, "123456" in screen.text) == ([], False)
     with pytest.raises(CanceledError):
-        unwrap_with_key_file(way, Person(""))
+        unwrap_with_key_file(way, UserPrompter(""))
 
 
 @pytest.mark.long
@@ -160,18 +160,18 @@ def test_a_key_is_not_added_unless_it_decrypts(tmp_path: Path, plugin: Path, scr
     with pytest.raises(ArgumentValueError, match="found a public key"):
         add_key(tmp_path, public)
     with pytest.raises(ArgumentValueError, match="not a key"):
-        wrap_to_key_file(KEY, text.split()[-1], Person(""), pytest.fail)
+        wrap_to_key_file(KEY, text.split()[-1], UserPrompter(""), pytest.fail)
 
 
 @pytest.mark.long
 def test_only_a_key_file_without_a_passphrase_is_warned_of(tmp_path: Path, screen: Screen) -> None:
     way, warning = add_key(tmp_path, create_age_key()[0])
     assert "has no passphrase" in warning
-    assert run_age("-d", "-i", way.path, stdin=way.wrapped).stdout == unwrap_with_key_file(way, Person("")) == KEY
+    assert run_age("-d", "-i", way.path, stdin=way.wrapped).stdout == unwrap_with_key_file(way, UserPrompter("")) == KEY
     create_ssh_key(tmp_path / "id", "-t", "ed25519", "-a", "1", passphrase="made up")
     screen.answers = ["made up"] * 2
     way, warning = add_key(tmp_path, (tmp_path / "id").read_text())
-    assert (unwrap_with_key_file(way, Person("")), warning) == (KEY, "")
+    assert (unwrap_with_key_file(way, UserPrompter("")), warning) == (KEY, "")
 
 
 @pytest.fixture
@@ -194,10 +194,10 @@ def tpm(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
 def test_a_tpm_checks_the_pin_and_locks_out(tmp_path: Path, plugin: Path, screen: Screen, tpm: str) -> None:
     screen.answers = ["1", PIN, PIN]
     way, warning = add_key(tmp_path, generate_key(tpm)[0])
-    assert (unwrap_with_key_file(way, Person("")), warning, screen.text.count("wrong PIN")) == (KEY, "", 1)
+    assert (unwrap_with_key_file(way, UserPrompter("")), warning, screen.text.count("wrong PIN")) == (KEY, "", 1)
     screen.answers = ["2", "3", "4", PIN, PIN]
     for _ in range(2):
         with pytest.raises(AuthenticationError) as raised:
-            unwrap_with_key_file(way, Person(""))
+            unwrap_with_key_file(way, UserPrompter(""))
     assert "locked out" in raised.value.message
     assert screen.answers  # it stopped asking

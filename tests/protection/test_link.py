@@ -21,7 +21,7 @@ from factorywager.errors import (
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations, checked
-from factorywager.operations.rehearsal import Rehearsal
+from factorywager.operations.rehearsal import DryRunOperations
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.protection import create_key, make_unlocker, protect, read_stored, reveal
@@ -100,7 +100,7 @@ def test_writes_stay_protected_without_a_prompt(store: VaultStore) -> None:
     run(operations.set_many(SERVICE, {"key": Secret("second"), "plain": Secret("readable")}))
     assert (reveal(store, *KEY), read_stored(store, *PLAIN)) == ("second", "readable")
     run(checked.overwrite(operations, KEY, Secret("third"), Options(expires)))
-    run(Rehearsal(store).set(KEY, Secret("dry run")))
+    run(DryRunOperations(store).set(KEY, Secret("dry run")))
     value = run(Operations(store, unlocker=make_unlocker()).require(KEY))
     assert (value.reveal(), value.expires) == ("third", expires)
     for version in run(operations.versions(KEY)):

@@ -15,7 +15,7 @@ import pytest
 from factorywager.errors import CanceledError, DeadlineError, LockedError
 from factorywager.protection import pinentry, prompts
 from factorywager.protection.pinentry import Pinentry, list_pinentries
-from factorywager.protection.prompts import Person, describe_request
+from factorywager.protection.prompts import UserPrompter, describe_request
 from factorywager.transports.trusted_programs import find_installed, find_recorded
 from harness.parts import require
 from harness.process import PATIENCE, Process
@@ -24,9 +24,9 @@ from harness.terminal import Terminal
 ASK = """
 import sys
 from factorywager.errors import FactoryWagerError
-from factorywager.protection.prompts import Person, describe_request
+from factorywager.protection.prompts import UserPrompter, describe_request
 try:
-    with Person(describe_request(["STRIPE_KEY"], ["npm", "run", "dev"])) as person:
+    with UserPrompter(describe_request(["STRIPE_KEY"], ["npm", "run", "dev"])) as person:
         print(person.ask_until_correct("Passphrase", lambda typed: "opened" if typed.reveal() == "right" else None))
 except FactoryWagerError as error:
     sys.exit(error.exit_status)
@@ -76,7 +76,7 @@ def test_a_background_job_fails_instead_of_prompting(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("allowed", "reason"), [(True, "without a terminal"), (False, "prompts are disabled")])
 def test_nobody_to_ask_is_a_locked_error(allowed: bool, reason: str) -> None:
     with pytest.raises(LockedError, match=reason):
-        Person("", allowed=allowed).ask_secret("Passphrase")
+        UserPrompter("", allowed=allowed).ask_secret("Passphrase")
 
 
 def test_the_request_is_escaped_and_shortened() -> None:
@@ -130,7 +130,7 @@ def test_a_broken_pinentry_is_a_locked_error(tmp_path: Path, monkeypatch: pytest
     monkeypatch.setattr(prompts, "has_display", lambda: True)
     monkeypatch.setattr(prompts, "list_pinentries", lambda _: [write_program(tmp_path / "pinentry", script)])
     with pytest.raises(LockedError, match="there is no terminal, and pinentry"):
-        Person("").ask_secret("Passphrase")
+        UserPrompter("").ask_secret("Passphrase")
 
 
 @pytest.fixture
@@ -152,7 +152,7 @@ def test_a_graphical_pinentry_is_answered_or_times_out(monkeypatch: pytest.Monke
         for words in (window, ["key", *keys]):
             subprocess.run([xdotool, *words], check=True, timeout=PATIENCE)
 
-    with Person(describe_request(["STRIPE_KEY"]), pinentry=program) as person, ThreadPoolExecutor() as pool:
+    with UserPrompter(describe_request(["STRIPE_KEY"]), pinentry=program) as person, ThreadPoolExecutor() as pool:
         answer = pool.submit(person.ask_secret, "Passphrase")
         press("a", "percent", "4", "1", "Return")
         assert answer.result(PATIENCE).reveal() == "a%41"
@@ -162,6 +162,6 @@ def test_a_graphical_pinentry_is_answered_or_times_out(monkeypatch: pytest.Monke
         monkeypatch.setattr(prompts, "list_pinentries", lambda _: [*require("pinentry-curses"), program])
         person.show_notice("Touch your key")  # the first program fails without a terminal
         press("shift")
-        monkeypatch.setattr(pinentry, "PATIENCE", 1.0)
+        monkeypatch.setattr(pinentry, "DIALOG_TIMEOUT", 1.0)
         with pytest.raises(DeadlineError, match="the dialog was not answered"):
             person.ask_secret("Passphrase")

@@ -16,7 +16,7 @@ import pytest
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.ledger.records import Records
+from factorywager.ledger.records import JournalReader
 from factorywager.model import Secret
 from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
@@ -51,8 +51,8 @@ def shop(command: CommandLine) -> Shop:
 def record_released_run(shop: Shop, tool: str, text: str) -> None:
     """Write the journal that `fw integrate` of 1.4.0 wrote."""
     item = INTEGRATIONS.codec.decode({"tool": tool, "path": str(shop.directory / tool), "new": False})
-    with shop.open_store() as store, closing(Records.of(Operations(store), INTEGRATIONS)) as records:
-        with closing(run(records.hold())) as ledger:
+    with shop.open_store() as store, closing(JournalReader.of(Operations(store), INTEGRATIONS)) as records:
+        with closing(run(records.open_writer())) as ledger:
             journal = run(ledger.begin([item], {"0/before": Secret(text), "0/after": Secret("{}")}, int(time.time())))
             run(ledger.reach(journal, Stage.DONE))
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.terminal.turns import take_turn
+from factorywager.cli.terminal.turns import lock_prompts
 from factorywager.errors import DeadlineError
 from factorywager.flow import Deadline
 from harness.parts import require
@@ -24,7 +24,7 @@ ASK = """
 import os, sys
 from factorywager.cli.terminal.prompts import Prompts
 from factorywager.errors import FactoryWagerError
-from factorywager.protection.prompts import Person
+from factorywager.protection.prompts import UserPrompter
 from factorywager.transports.files.lock import FileLock
 
 def note_waiting(lock, obtain=FileLock.obtain):
@@ -33,7 +33,7 @@ def note_waiting(lock, obtain=FileLock.obtain):
 FileLock.obtain, label = note_waiting, f"<{os.getpid()}>"
 try:
     if sys.argv[1] == "passphrase":
-        with Person(label) as person:
+        with UserPrompter(label) as person:
             person.ask_until_correct("Passphrase", lambda typed: typed.reveal() == "s3cret" or None)
     else:
         assert Prompts(True).secret(f"{label} Passphrase").reveal() == "s3cret"
@@ -111,5 +111,5 @@ def test_a_suspended_job_blocks_no_other_job(tmp_path: Path) -> None:
 
 
 def test_waiting_for_a_turn_ends_with_an_error() -> None:
-    with take_turn(Deadline(None)), ThreadPoolExecutor() as pool, pytest.raises(DeadlineError):
-        pool.submit(take_turn(Deadline(0)).__enter__).result()
+    with lock_prompts(Deadline(None)), ThreadPoolExecutor() as pool, pytest.raises(DeadlineError):
+        pool.submit(lock_prompts(Deadline(0)).__enter__).result()

@@ -18,8 +18,8 @@ from factorywager.model import Ref, standard_names
 from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
 from factorywager.rotation.drivers import make
-from factorywager.rotation.machine import Machine
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.machine import RotationMachine
+from factorywager.rotation.rotations import Rotations, RotationTask
 from harness.command_line import CommandLine
 from harness.protection import make_unlocker
 
@@ -46,7 +46,7 @@ def any_shop(request: pytest.FixtureRequest, tmp_path: Path) -> Shop:
 def _list_leaked(shop: Shop) -> list[bool]:
     """Return whether each recorded leak is open."""
     with shop.open_store() as store:
-        return [leak.is_open for leak in run(leaks.known(Operations(store)))]
+        return [leak.is_open for leak in run(leaks.list_leaks(Operations(store)))]
 
 
 def test_no_command_leaves_a_readable_copy(any_shop: Shop) -> None:
@@ -310,11 +310,11 @@ def _interrupt(*_: object, **__: object) -> None:
 def test_an_interrupted_rotation_is_resumed_after_one_prompt(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     shop.declare()
     shop.protect()
-    monkeypatch.setattr(Machine, "_publish", _interrupt)
+    monkeypatch.setattr(RotationMachine, "_publish", _interrupt)
     with shop.open_store() as store:
         rotations = Rotations(Operations(store, unlocker=make_unlocker()), make, {}, int(time.time()))
         with closing(rotations), pytest.raises(PlatformError):
-            run(rotations.rotate(Task(Ref(SERVICE, "stripe-key"), "generated", {})))
+            run(rotations.rotate(RotationTask(Ref(SERVICE, "stripe-key"), "generated", {})))
     assert "its rotation was not resumed" in shop("rotate", "--due", status=_PERSON).err
     shop("rotate", "--resume", status=_LOCKED)
     shop.unlock("rotate", "--resume")

@@ -94,12 +94,12 @@ def test_each_format_has_a_first_release_from_the_table_of_releases() -> None:
 
 def test_no_number_means_the_first_and_a_damaged_one_is_damage() -> None:
     form = StoredFormat("the made-up file", 3)
-    assert [form.checked(found) for found in (None, 1, 3, "2")] == [1, 1, 3, 2]
+    assert [form.check_version(found) for found in (None, 1, 3, "2")] == [1, 1, 3, 2]
     for found in (0, -1, True, 1.0, "", "x", [1]):
         with pytest.raises(CorruptError, match="the made-up file: damaged"):
-            form.checked(found)
+            form.check_version(found)
     with pytest.raises(UnavailableError, match="the made-up file: written by a newer version") as refused:
-        form.checked(4)
+        form.check_version(4)
     assert (refused.value.hint, refused.value.absent) == ("upgrade factorywager", False)
 
 
@@ -149,7 +149,7 @@ def _database(command: CommandLine) -> Stored:
     assert master is not None
     path = _home(command) / header.database
     before = path.read_bytes()
-    engine = VaultEngine(str(path), formats.database_key(master), Deadline(20))
+    engine = VaultEngine(str(path), formats.derive_database_key(master), Deadline(20))
     engine.execute("pragma user_version=2")
     engine.close()
     later = path.read_bytes()
@@ -261,25 +261,25 @@ def test_what_a_released_version_has_stored_without_a_number_is_read(
 def test_former_values_that_a_later_version_has_kept(tmp_path: Path) -> None:
     store, terms = ProcessMemory(), Terms(Deadline(20), False)
     place = str(tmp_path / "home/history/made-up")
-    kept = archive.Archive(place, store)
+    kept = archive.HistoryArchive(place, store)
     ref = Ref(SERVICE, "token")
     run(kept.keep(SERVICE, {"token": Secret("one")}, terms))
     vault = VaultStore(place, os_store=store)
-    run(vault.set(archive.NUMBER, Secret("2"), terms, PLAIN))
+    run(vault.set(archive.FORMAT_REF, Secret("2"), terms, PLAIN))
     for flow in (
-        kept.past(ref, terms),
+        kept.read_history(ref, terms),
         kept.get(ref, 1, terms),
-        kept.dates(terms),
+        kept.read_expiries(terms),
         kept.keep(SERVICE, {"token": Secret("two")}, terms),
-        kept.date(SERVICE, ["token"], None, terms),
+        kept.set_expiry(SERVICE, ["token"], None, terms),
         kept.forget(SERVICE, ["token"], terms),
     ):
         with pytest.raises(UnavailableError, match="newer version"):
             run(flow)
-    run(vault.delete(archive.NUMBER, terms))  # as the released versions write it
+    run(vault.delete(archive.FORMAT_REF, terms))  # as the released versions write it
     assert run(kept.get(ref, 1, terms)).reveal() == "one"
     run(kept.keep(SERVICE, {"token": Secret("two")}, terms))
-    assert run(vault.get(archive.NUMBER, terms)).reveal() == "1"
+    assert run(vault.get(archive.FORMAT_REF, terms)).reveal() == "1"
 
 
 def test_what_a_later_version_remembers_of_a_sync(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -289,13 +289,13 @@ def test_what_a_later_version_remembers_of_a_sync(tmp_path: Path, monkeypatch: p
     fill(machine.store, {"token": "one"})
     machine.apply()
     terms = Terms(Deadline(20), False)
-    vault = run(machine.syncs._look()).vault
-    run(vault.set(base.NUMBER, Secret("2"), terms, PLAIN))
+    vault = run(machine.syncs._open_reader()).vault
+    run(vault.set(base.FORMAT_REF, Secret("2"), terms, PLAIN))
     machine.syncs.close()
     fill(machine.store, {"token": "two"})
     for act in (machine.plan, machine.apply, machine.undo):
         with pytest.raises(UnavailableError, match="newer version"):
             act()
     assert held(other) == {"token": "one"}
-    run(vault.delete(base.NUMBER, terms))  # as the released versions write it
+    run(vault.delete(base.FORMAT_REF, terms))  # as the released versions write it
     assert machine.actions() == {"token": "push"}

@@ -10,9 +10,9 @@ from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.project.manifest.compiled import Manifest
 from factorywager.project.manifest.effective import compile_files
-from factorywager.project.manifest.merging import Layer
-from factorywager.project.manifest.problem import Problem
-from factorywager.project.manifest.tree import parse
+from factorywager.project.manifest.merging import ManifestLayer
+from factorywager.project.manifest.problem import ManifestProblem
+from factorywager.project.manifest.tree import parse_manifest
 from factorywager.project.outcome import ValueOutcome
 from factorywager.project.project import Project
 from factorywager.project.resolver import Resolver
@@ -22,9 +22,9 @@ HEAD = '[project]\nname = "shop"\n'
 
 
 def manifest(text: str, named: Sequence[str] = ()) -> Manifest:
-    tree = parse((HEAD + text).encode(), "factorywager.toml")
-    assert not isinstance(tree, Problem), tree
-    made, problems = compile_files([Layer(tree, "project")], named, (1, 4, 0))
+    tree = parse_manifest((HEAD + text).encode(), "factorywager.toml")
+    assert not isinstance(tree, ManifestProblem), tree
+    made, problems = compile_files([ManifestLayer(tree, "project")], named, (1, 4, 0))
     assert made is not None, list(map(str, problems))
     return made
 

@@ -11,7 +11,7 @@ from types import FrameType
 import pytest
 
 from factorywager.errors import TooLongError
-from factorywager.project.needs.usage import compared
+from factorywager.project.needs.usage import compare_with_code
 from harness.work import counted
 
 from .projects import Shop, manifest
@@ -53,7 +53,7 @@ def test_a_chain_may_be_longer_than_the_recursion_limit() -> None:
 
 
 def test_nothing_is_composed_after_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.model.filters._LONGEST", 1000)
+    monkeypatch.setattr("factorywager.model.filters._MAX_LENGTH", 1000)
     fan_out = "".join(f'[secrets.F{n}]\ncompose = "${{V6}}${{V6}}"\n' for n in range(50))
     shop, found = Shop(_make_chain(6, "${V%d}${V%d}") + fan_out), list[Counter[str]]()
     with counted(found):
@@ -65,8 +65,8 @@ def test_nothing_is_composed_after_the_size_limit(monkeypatch: pytest.MonkeyPatc
 def test_unused_variables_are_found_in_linear_time(tmp_path: Path) -> None:
     small, large = (manifest(_make_chain(size)) for size in (50, 200))
     for each in (small, large):  # the first call fills caches
-        compared(each, str(tmp_path))
-    calls = [_count_calls(lambda each=each: compared(each, str(tmp_path))) for each in (small, large)]
+        compare_with_code(each, str(tmp_path))
+    calls = [_count_calls(lambda each=each: compare_with_code(each, str(tmp_path))) for each in (small, large)]
     assert calls[1] < 4.2 * calls[0]
 
 

@@ -19,7 +19,7 @@ from factorywager.errors import (
 )
 from factorywager.flow import Flow
 from factorywager.model import Secret
-from factorywager.project.delivery import deliverable, visible, withheld
+from factorywager.project.delivery import list_deliverable, list_withheld, select_deliverable
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 
@@ -366,17 +366,17 @@ web = ["S", "N"]
 )
 def test_one_function_decides_who_gets_what(level: str, more: Mapping[str, object], names: list[str]) -> None:
     shop = Shop(_LEVELS, {name.lower(): "1" for name in "SRGNF"})
-    assert list(deliverable(shop.resolver.manifest, shop.outcomes(), level, **more)) == names  # type: ignore[arg-type]
+    assert list(select_deliverable(shop.resolver.manifest, shop.outcomes(), level, **more)) == names  # type: ignore[arg-type]
 
 
 def test_what_a_command_does_not_get_it_does_not_inherit_either() -> None:
     ruled = manifest(_LEVELS)
-    assert withheld(ruled, visible(ruled, "run")) == ["G", "N"]
-    assert withheld(ruled, visible(ruled, "run", scope="web")) == ["R", "G", "N", "F", "F_PATH"]
+    assert list_withheld(ruled, list_deliverable(ruled, "run")) == ["G", "N"]
+    assert list_withheld(ruled, list_deliverable(ruled, "run", scope="web")) == ["R", "G", "N", "F", "F_PATH"]
 
 
 @pytest.mark.parametrize("more", [{"scope": "wbe"}, {"only": ["SS"]}, {"except_": ["SS"]}])
 def test_an_unknown_scope_or_name_is_never_an_empty_one(more: Mapping[str, object]) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        visible(manifest(_LEVELS), "run", **more)  # type: ignore[arg-type]
+        list_deliverable(manifest(_LEVELS), "run", **more)  # type: ignore[arg-type]
     assert "did you mean" in str(caught.value.hint) or "there are" in str(caught.value.hint)

@@ -29,7 +29,7 @@ from factorywager.errors import (
     PlatformError,
 )
 from factorywager.flow import Deadline, Flow, Pause, Work, asynchronous, blocking
-from factorywager.flow.together import Ended, Together
+from factorywager.flow.together import FlowResult, Gather
 from factorywager.model import Ref, Secret
 from factorywager.project.outcome import ValueOutcome
 from harness.parts import require
@@ -311,12 +311,12 @@ def test_references_of_an_allowed_project_reach_other_services() -> None:
 # --- side by side ---------------------------------------------------------------------------
 
 
-def _both(flow: Flow[list[Ended[str]]], world: str) -> list[Ended[str]]:
+def _both(flow: Flow[list[FlowResult[str]]], world: str) -> list[FlowResult[str]]:
     return blocking.run(flow) if world == "blocking" else asyncio.run(asynchronous.run(flow))
 
 
-def _together(flows: Sequence[Flow[str]], seconds: float) -> Flow[list[Ended[str]]]:
-    return (yield Together(flows, Deadline(seconds), "it did not answer"))
+def _together(flows: Sequence[Flow[str]], seconds: float) -> Flow[list[FlowResult[str]]]:
+    return (yield Gather(flows, Deadline(seconds), "it did not answer"))
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])

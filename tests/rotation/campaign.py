@@ -16,13 +16,13 @@ from factorywager.errors import ConflictError, StoreError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.ledger.ledger import Ledger
+from factorywager.ledger.ledger import JournalWriter
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Driver, Means
 from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.stores.vault.store import VaultStore
 from factorywager.testing.conformance.drivers import changing
 from factorywager.transports import sockets
@@ -36,7 +36,7 @@ KILLED = -signal.SIGKILL
 
 # every method after which something has changed on a disk or at the target
 _STEPS = {
-    Ledger: ("begin", "keep", "advance", "reach", "drop"),
+    JournalWriter: ("begin", "keep", "advance", "reach", "drop"),
     Operations: ("set_many",),
 }
 _VERBS = ("mint", "install", "revoke")
@@ -138,7 +138,7 @@ def held_off(target: Target, busy: Callable[[], AbstractContextManager[object]],
     """
     first = target.renew()
     ref = store("login", first)
-    task = Task(ref, target.driver, target.options, overlap=0)
+    task = RotationTask(ref, target.driver, target.options, overlap=0)
     mine = rotations(make)
     with busy(), pytest.raises(StoreError) as raised:
         run(mine.rotate(task))
@@ -182,7 +182,7 @@ def full(connect: Callable[[], Any], sessions: str) -> Iterator[None]:
 
 def _rotate(target: Target, make: Make, ref: Ref, step: int, messages: int) -> None:
     mine = rotations(_dying(make, step, messages))
-    run(mine.rotate(Task(ref, target.driver, target.options, overlap=0)))
+    run(mine.rotate(RotationTask(ref, target.driver, target.options, overlap=0)))
 
 
 def _repair(make: Make, ref: Ref, undo: bool, step: int) -> None:
@@ -231,8 +231,8 @@ def _dying(make: Make, step: int, messages: int) -> Make:
                 os.kill(os.getpid(), signal.SIGKILL)
         send(connection, *args)
 
-    send = sockets._Limited.sendall
-    sockets._Limited.sendall = sending  # type: ignore[method-assign]
+    send = sockets._DeadlineMixin.sendall
+    sockets._DeadlineMixin.sendall = sending  # type: ignore[method-assign]
     for kind, names in _STEPS.items():
         for name in names:
             setattr(kind, name, counted(getattr(kind, name)))

@@ -25,7 +25,7 @@ from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.aws import REGION, Moto
@@ -180,7 +180,7 @@ def test_a_key_whose_answer_was_lost_does_not_stay_if_the_clock_is_wrong(
     monkeypatch.setattr(time, "time_ns", lambda: exact() + ahead * 10**9)
     interrupted = rotations(changing(drivers.make, "mint", after=lose))
     with pytest.raises(DeadlineError):
-        run(interrupted.rotate(Task(ref, "aws", {})))
+        run(interrupted.rotate(RotationTask(ref, "aws", {})))
     interrupted.close()
     assert len(user.keys()) == 2
     mine = rotations()
@@ -193,7 +193,7 @@ def test_a_url_follows_the_secret_that_aws_rotates(server: Moto) -> None:
     secret = Managed(server)
     first = json.loads(secret.renew())["password"]
     ref = store("url", f"postgresql://app:{first}@db.example/shop?a=b")
-    run(rotations().rotate(Task(ref, "aws", secret.options)))
+    run(rotations().rotate(RotationTask(ref, "aws", secret.options)))
     now = json.loads(secret.manager.get_secret_value(SecretId=secret.name, VersionStage="AWSCURRENT")["SecretString"])
     assert now["password"] != first
     assert stored(ref) == f"postgresql://app:{now['password']}@db.example/shop?a=b"
@@ -210,11 +210,11 @@ def test_a_secret_that_aws_does_not_rotate(server: Moto) -> None:
         if options["secret"] == "plain":
             secret.manager.create_secret(Name="plain", SecretString=stored(ref))
         with pytest.raises(kind, match=message):
-            run(mine.rotate(Task(ref, "aws", options)))
+            run(mine.rotate(RotationTask(ref, "aws", options)))
     value = json.dumps({"username": "app", "password": "made-up"})
     secret.manager.put_secret_value(SecretId=secret.name, SecretString=value, VersionStages=["AWSPENDING"])
     with pytest.raises(UnavailableError, match="is still rotating this secret, or its last rotation failed"):
-        run(mine.rotate(Task(ref, "aws", secret.options)))
+        run(mine.rotate(RotationTask(ref, "aws", secret.options)))
     assert run(mine.journals()) == []
 
 
@@ -244,7 +244,7 @@ def test_a_profile_stays_one(server: Moto) -> None:
     said = json.loads(User(server, {}).renew())
     lines = "aws_access_key_id = {}\naws_secret_access_key = {}\nregion = eu-central-1\n"
     ref = store("profile", lines.format(said["AccessKeyId"], said["SecretAccessKey"]))
-    run(rotations().rotate(Task(ref, "aws", {})))
+    run(rotations().rotate(RotationTask(ref, "aws", {})))
     assert stored(ref).startswith(f"aws_access_key_id = {User(server, {}).keys()[0]}\n")
     assert stored(ref).endswith("\nregion = eu-central-1\n")
     assert said["SecretAccessKey"] not in stored(ref)
@@ -255,9 +255,9 @@ def test_what_cannot_be_rotated(server: Moto) -> None:
     first = user.renew()
     assert user.accepts(_json(user.iam.create_access_key(UserName="app")["AccessKey"]))  # one that is in use
     with pytest.raises(ConflictError, match="already has two access keys"):
-        run(mine.rotate(Task(store("a", first), "aws", {})))
+        run(mine.rotate(RotationTask(store("a", first), "aws", {})))
     with pytest.raises(AccessDeniedError, match="denied permission for ListAccessKeys"):
-        run(mine.rotate(Task(store("b", User(server, {}, "reader").renew()), "aws", {})))
+        run(mine.rotate(RotationTask(store("b", User(server, {}, "reader").renew()), "aws", {})))
     with pytest.raises(CorruptError, match="not an AWS access key"):
-        run(mine.rotate(Task(store("c", "made-up"), "aws", {})))
+        run(mine.rotate(RotationTask(store("c", "made-up"), "aws", {})))
     assert (user.accepts(first), run(mine.journals())) == (True, [])

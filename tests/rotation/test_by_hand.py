@@ -14,7 +14,7 @@ from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.model import Secret
 from factorywager.rotation import drivers
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from harness.web_server import WebServer
 from rotation.campaign import NOW, operations, store, stored
 
@@ -55,7 +55,7 @@ def _rotations(answer: str | None) -> Rotations:
 
 def test_made_typed_and_removed(issuer: Issuer) -> None:
     ref = store("github", OLD)
-    task = Task(ref, "by-hand", {"check": f"{issuer.url}/user"})
+    task = RotationTask(ref, "by-hand", {"check": f"{issuer.url}/user"})
     mine = _rotations(NEW)
     with pytest.raises(ConflictError, match="does not accept the new value"):
         run(mine.rotate(task))
@@ -70,7 +70,7 @@ def test_made_typed_and_removed(issuer: Issuer) -> None:
 
 def test_nobody_may_be_asked_and_an_issuer_that_says_neither(issuer: Issuer) -> None:
     ref = store("github", OLD)
-    task = Task(ref, "by-hand", {"check": issuer.url})
+    task = RotationTask(ref, "by-hand", {"check": issuer.url})
     mine = _rotations(None)
     with pytest.raises(InteractionNotAllowedError):
         run(mine.rotate(task))
@@ -84,22 +84,22 @@ def test_nobody_may_be_asked_and_an_issuer_that_says_neither(issuer: Issuer) -> 
 def test_an_issuer_that_asks_for_a_moment_is_asked_again(issuer: Issuer) -> None:
     issuer.valid, issuer.later = {NEW}, 2
     ref = store("github", OLD)
-    assert run(_rotations(NEW).rotate(Task(ref, "by-hand", {"check": issuer.url}))).stage is Stage.DONE
+    assert run(_rotations(NEW).rotate(RotationTask(ref, "by-hand", {"check": issuer.url}))).stage is Stage.DONE
     assert (issuer.later, stored(ref)) == (0, NEW)
 
 
 def test_the_old_value_is_not_a_new_one() -> None:
     ref = store("github", OLD)
     with pytest.raises(ConflictError, match="the same as the old one"):
-        run(_rotations(OLD).rotate(Task(ref, "by-hand", {})))
+        run(_rotations(OLD).rotate(RotationTask(ref, "by-hand", {})))
 
 
 def test_a_value_that_was_typed_wrongly_is_taken_back(issuer: Issuer) -> None:
     ref = store("github", OLD)
     mine = _rotations(NEW)
-    run(mine.rotate(Task(ref, "by-hand", {})))
+    run(mine.rotate(RotationTask(ref, "by-hand", {})))
     (journal,) = run(mine.journals())
-    run(mine.rehearse_undo(journal))
+    run(mine.check_undo(journal))
     assert stored(ref) == NEW
     run(mine.undo(journal))  # the old value was not removed yet, as far as is known
     assert (stored(ref), run(mine.journals())) == (OLD, [])
@@ -110,11 +110,11 @@ def test_what_the_issuer_refuses_by_now_does_not_come_back(issuer: Issuer) -> No
     mine = _rotations(NEW)
     issuer.valid.add(NEW)
     with pytest.raises(InteractionRequiredError):
-        run(mine.rotate(Task(ref, "by-hand", {"check": issuer.url})))
+        run(mine.rotate(RotationTask(ref, "by-hand", {"check": issuer.url})))
     issuer.valid.remove(OLD)
     (journal,) = run(mine.journals())
     journal = run(mine.resume(journal))
-    for refused in (mine.rehearse_undo(journal), mine.undo(journal)):
+    for refused in (mine.check_undo(journal), mine.undo(journal)):
         with pytest.raises(ConflictError, match="can no longer be restored"):
             run(refused)
     assert (stored(ref), run(mine.journals())[0].stage) == (NEW, Stage.DONE)

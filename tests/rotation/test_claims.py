@@ -17,7 +17,7 @@ from factorywager.model.ref import ROTATIONS
 from factorywager.operations import Operations
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Facts
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.openbao import TOKEN, Development
 from harness.process import eventually
@@ -79,15 +79,15 @@ def _stored(machine: Machine) -> str:
 def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:
-        journal = run(rotations.rotate(Task(REF, "door", {}, overlap=3600)))
+        journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
     with other as rotations:
         with pytest.raises(ConflictError, match=r"is being rotated on .*; nothing was changed"):
-            run(rotations.rotate(Task(REF, "door", {})))
+            run(rotations.rotate(RotationTask(REF, "door", {})))
         assert run(rotations.journals()) == []
     with one as rotations:
         assert run(rotations.resume(journal, waits=False)).stage is Stage.DONE
     with other as rotations:
-        assert run(rotations.rotate(Task(REF, "door", {}))).stage is Stage.DONE
+        assert run(rotations.rotate(RotationTask(REF, "door", {}))).stage is Stage.DONE
     assert door.accepts(_stored(one))
     assert run(one.operations.internally("a test").list(ROTATIONS)) == []
 
@@ -95,10 +95,10 @@ def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) ->
 def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:
-        journal = run(rotations.rotate(Task(REF, "door", {}, overlap=3600)))
+        journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
     run(other.operations.internally("a test").delete(Ref(ROTATIONS, "com.example.shared/login")))
     with other as rotations:
-        run(rotations.rotate(Task(REF, "door", {})))
+        run(rotations.rotate(RotationTask(REF, "door", {})))
     now = _stored(other)
     with one as rotations:
         for flow in (rotations.resume(journal, waits=False), rotations.undo(journal)):
@@ -112,12 +112,12 @@ def test_a_claim_without_a_number_is_read_and_a_later_one_is_not(machines: tuple
     one, other = machines
     claim, internally = Ref(ROTATIONS, "com.example.shared/login"), one.operations.internally("a test").declared()
     with one as rotations:
-        journal = run(rotations.rotate(Task(REF, "door", {}, overlap=3600)))
+        journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
     said = json.loads(run(internally.require(claim)).reveal())
     run(internally.set(claim, Secret(json.dumps({**said, "format": 2}))))
     with other as rotations:
         with pytest.raises(ConflictError, match="written by a newer version"):
-            run(rotations.rotate(Task(REF, "door", {})))
+            run(rotations.rotate(RotationTask(REF, "door", {})))
         assert run(rotations.journals()) == []
     del said["format"]
     run(internally.set(claim, Secret(json.dumps(said))))
@@ -132,9 +132,9 @@ def test_two_engines_have_rotations_of_their_own(server: Development, machines: 
     operations = Operations(OpenBaoStore("/staging"), timeout=60)
     run(operations.set(REF, Secret("made-up")))
     with machines[0] as rotations:
-        run(rotations.rotate(Task(REF, "generated", {})))
+        run(rotations.rotate(RotationTask(REF, "generated", {})))
         there = Rotations(operations, drivers.make, os.environ, NOW)
-        journal = run(there.rotate(Task(REF, "generated", {})))
+        journal = run(there.rotate(RotationTask(REF, "generated", {})))
         assert run(there.journals()) == [journal]
         run(there.undo(journal))
         there.close()

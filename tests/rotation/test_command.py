@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.cli.statuses import PERSON
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.project.manifest.policy import is_within
+from factorywager.project.manifest.policy import is_within_window
 from rotation.campaign import operations, stored
 
 _CLI = "com.factorywager.cli"
@@ -74,9 +74,9 @@ def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.C
         "DOOR": ("command", True),
         "BY_HAND": (None, True),
     }
-    assert main(["rotate", "--due", "--dry-run"]) == PERSON
+    assert main(["rotate", "--due", "--dry-run"]) == EXIT_NEEDS_ATTENTION
     assert stored(Ref("shop", "session-key")) == "made-up"
-    assert main(["rotate", "--due"]) == PERSON
+    assert main(["rotate", "--due"]) == EXIT_NEEDS_ATTENTION
     said = capfd.readouterr().err
     assert "DOOR is due for rotation and needs attention: the project is not trusted yet" in said
     assert "BY_HAND is due for rotation and needs attention: no `rotate.driver` is set" in said
@@ -87,7 +87,7 @@ def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.C
 
 def test_a_project_says_how_one_value_is_rotated(capfd: pytest.CaptureFixture[str]) -> None:
     _project("2999-01-31")
-    assert main(["rotate", "--due", "--quiet"]) == PERSON
+    assert main(["rotate", "--due", "--quiet"]) == EXIT_NEEDS_ATTENTION
     assert stored(Ref("shop", "session-key")) == "made-up"  # not due
     assert main(["rotate", "SESSION_KEY", "--with", "length=50"]) == 0
     assert len(stored(Ref("shop", "session-key"))) == 50
@@ -163,10 +163,10 @@ def test_a_window_may_go_past_midnight() -> None:
     from datetime import datetime
 
     at = {hour: datetime(2027, 1, 31, hour) for hour in (0, 4, 12, 23)}
-    assert [is_within("22:00-05:30", moment) for moment in at.values()] == [True, True, False, True]
-    assert [is_within("04:00-12:00", moment) for moment in at.values()] == [False, True, False, False]
+    assert [is_within_window("22:00-05:30", moment) for moment in at.values()] == [True, True, False, True]
+    assert [is_within_window("04:00-12:00", moment) for moment in at.values()] == [False, True, False, False]
     with pytest.raises(ArgumentValueError, match="expected a time window"):
-        is_within("at night", at[0])
+        is_within_window("at night", at[0])
 
 
 def test_the_audit_log_shows_why_other_entries_were_read(capfd: pytest.CaptureFixture[str]) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from rotation.campaign import campaign, drawn, rotations, store, stored
 
@@ -52,7 +52,7 @@ class GuidesDoor:
 def test_the_guides_program(program: Path) -> None:
     ref = store("login", "first")
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "command", {"command": str(program)})))
+    journal = run(mine.rotate(RotationTask(ref, "command", {"command": str(program)})))
     assert stored(ref) == Path("door").read_text() != "first"
     run(mine.undo(journal))
     assert stored(ref) == Path("door").read_text() == "first"
@@ -88,7 +88,7 @@ def test_a_program_that_fails(program: Path, script: str, kind: type[Exception],
     ref = store("login", "first")
     mine = rotations()
     with pytest.raises(kind, match=message):
-        run(mine.rotate(Task(ref, "command", {"command": str(program)})))
+        run(mine.rotate(RotationTask(ref, "command", {"command": str(program)})))
     assert stored(ref) == "first"
     assert bool(run(mine.journals())) == ("the target is unknown" in message)
 
@@ -97,6 +97,6 @@ def test_no_program(tmp_path: Path) -> None:
     ref = store("login", "first")
     mine = rotations()
     with pytest.raises(ArgumentValueError, match="needs a command"):
-        run(mine.rotate(Task(ref, "command", {})))
+        run(mine.rotate(RotationTask(ref, "command", {})))
     with pytest.raises(PlatformError, match="cannot run"):
-        run(mine.rotate(Task(ref, "command", {"command": os.fspath(tmp_path / "nothing")})))
+        run(mine.rotate(RotationTask(ref, "command", {"command": os.fspath(tmp_path / "nothing")})))

@@ -20,7 +20,7 @@ from factorywager.ledger.journal import Stage
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Driver, Means
 from factorywager.rotation.key_pairs import public_jwk
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.testing import DriverConformance
 from harness.web_server import WebServer
 from rotation.campaign import NOW, campaign, drawn, held_off, rotations, store, stored
@@ -92,7 +92,7 @@ def test_a_key_keeps_what_people_have_added_and_the_next_one_its_algorithm(path:
     document["keys"][1] |= {"alg": "Ed25519", "x5t": "made-up"}
     path.write_text(json.dumps(document))
     old = document["keys"][1]
-    _at(NOW, lambda mine: mine.rotate(Task(ref, "jwks", target.options)))
+    _at(NOW, lambda mine: mine.rotate(RotationTask(ref, "jwks", target.options)))
     new, kept, foreign = json.loads(path.read_text())["keys"]
     assert (new["alg"], kept, foreign) == ("Ed25519", old, _FOREIGN)
     assert new["kid"] != old["kid"]
@@ -139,7 +139,7 @@ def test_announced_then_signing_then_gone(path: Path) -> None:
     first = _key()
     path.write_text(json.dumps({"keys": [_FOREIGN, public_jwk(first.encode())], "more": 1}))
     ref = store("signing", first)
-    task = Task(ref, "jwks", {"file": str(path), "announce": "10m", "tokens": "1h"})
+    task = RotationTask(ref, "jwks", {"file": str(path), "announce": "10m", "tokens": "1h"})
     journal = _at(NOW, lambda mine: mine.rotate(task))
     assert (stored(ref), len(_kids(path))) == (first, 3)
     for wait, signs in ((599, False), (600, True), (600 + 3599, True)):
@@ -161,7 +161,7 @@ def test_a_leaked_key_is_gone_at_once_where_others_read_it(path: Path) -> None:
     server = WebServer(answer)
     try:
         ref = store("signing", _key())
-        task = Task(ref, "jwks", {"file": str(path), "url": f"{server.url}/jwks.json"}, leaked=True)
+        task = RotationTask(ref, "jwks", {"file": str(path), "url": f"{server.url}/jwks.json"}, leaked=True)
         assert run(rotations().rotate(task)).stage is Stage.DONE
         assert _kids(path) == {_kid(stored(ref)), _FOREIGN["kid"]}
         assert len(server.requests) >= 3  # before, with both, and after
@@ -177,8 +177,8 @@ def test_what_cannot_be_used(path: Path) -> None:
         ({"file": "x", "announce": "soon"}, "expected a duration"),
     ):
         with pytest.raises(ArgumentValueError, match=message):
-            run(mine.rotate(Task(ref, "jwks", options)))
+            run(mine.rotate(RotationTask(ref, "jwks", options)))
     path.write_text("not JSON")
     with pytest.raises(CorruptError, match="expected a JSON object"):
-        run(mine.rotate(Task(ref, "jwks", {"file": str(path)})))
+        run(mine.rotate(RotationTask(ref, "jwks", {"file": str(path)})))
     assert path.read_text() == "not JSON"

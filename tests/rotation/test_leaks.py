@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.cli.statuses import FOUND
+from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.errors import UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.ledger import leaks
 from factorywager.model import Ref, Secret
-from factorywager.scan.finding import Finding, ScanTarget, seen_by_others
+from factorywager.scan.finding import Finding, ScanTarget, find_leaked_entries
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.parts import require
@@ -67,10 +67,10 @@ def _json(capfd: pytest.CaptureFixture[str], *line: str, status: int = 0) -> Any
 
 
 def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.CaptureFixture[str]) -> None:
-    assert _json(capfd, "prove", ".", status=FOUND)["replaced"] == []
+    assert _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"] == []
     assert main(["rotate", "--due"]) == 0
     assert stored(Ref(SERVICE, "session-key")) == LEAKED  # `prove` writes nothing of the kind
-    assert main(["scan", "."]) == FOUND
+    assert main(["scan", "."]) == EXIT_FOUND
     assert f"{SERVICE}/session-key is now due for rotation (on_leak)" in capfd.readouterr().err
     planned = {each["variable"]: each["due"] for each in _json(capfd, "rotate", "--plan")["planned"]}
     assert planned["NOTED"] is None
@@ -83,9 +83,9 @@ def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.Capt
     assert stored(Ref(SERVICE, "session-key")) != LEAKED
     assert stored(Ref(SERVICE, "noted")) == f"{LEAKED}-noted"
     assert main(["rotate", "--undo"]) == 12  # the old value must not come back
-    (replaced,) = _json(capfd, "prove", ".", status=FOUND)["replaced"]
+    (replaced,) = _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"]
     assert (replaced["name"], "notes" in replaced["where"], bool(replaced["changed"])) == ("session-key", True, True)
-    assert main(["prove", "."]) == FOUND
+    assert main(["prove", "."]) == EXIT_FOUND
     assert "Leaked secrets that have been replaced" in capfd.readouterr().out
 
 
@@ -119,20 +119,22 @@ def test_a_list_shows_what_is_due_and_what_is_under_way(capfd: pytest.CaptureFix
 
 def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
     ref, where = Ref(SERVICE, "old"), "notes:1"
-    run(leaks.note(operations(), {ref: where}, 1))
+    run(leaks.record_leaks(operations(), {ref: where}, 1))
 
     def write_again(vault: VaultStore, **more: int) -> Flow[None]:
         terms = operations().terms()
-        name = Ref(leaks.ROOM, json.dumps(ref))
+        name = Ref(leaks.RECORD_KIND, json.dumps(ref))
         said = json.loads((yield from vault.get(name, terms)).reveal())
         said.pop("format", None)
         yield from vault.set(name, Secret(json.dumps({**said, **more})), terms, Options())
 
     run(leaks._with_records(operations(), write_again))
-    assert [(each.ref, each.where, each.is_open) for each in run(leaks.known(operations()))] == [(ref, where, True)]
+    assert [(each.ref, each.where, each.is_open) for each in run(leaks.list_leaks(operations()))] == [
+        (ref, where, True)
+    ]
     run(leaks._with_records(operations(), partial(write_again, format=2)))
     with pytest.raises(UnavailableError, match="a leak record: written by a newer version"):
-        run(leaks.known(operations()))
+        run(leaks.list_leaks(operations()))
 
 
 def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
@@ -141,20 +143,20 @@ def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
     for number, value in enumerate(values[:2]):
         store("old", value)
         for _ in range(2):  # what is known of a value stays as it is
-            run(leaks.note(operations(), {ref: f"notes:{number}"}, number))
+            run(leaks.record_leaks(operations(), {ref: f"notes:{number}"}, number))
     store("old", values[2])
 
     def known() -> list[tuple[str, bool, bool]]:
-        return [(each.where, each.is_open, each.is_revoked) for each in run(leaks.known(operations()))]
+        return [(each.where, each.is_open, each.is_revoked) for each in run(leaks.list_leaks(operations()))]
 
     assert known() == [("notes:1", False, False), ("notes:0", False, False)]
-    run(leaks.revoke(operations(), ref, [Secret(values[0])], 7))
+    run(leaks.record_revocation(operations(), ref, [Secret(values[0])], 7))
     assert known() == [("notes:1", False, False), ("notes:0", False, True)]
-    assert run(leaks.look(operations())).is_revoked(Secret(values[0]))
-    run(leaks.revoke(operations(), ref, [Secret(values[1])], 8))
-    assert run(leaks.take_back(operations(), ref)) == 1  # the latest only
+    assert run(leaks.read_leak_records(operations())).is_revoked(Secret(values[0]))
+    run(leaks.record_revocation(operations(), ref, [Secret(values[1])], 8))
+    assert run(leaks.undo_revocation(operations(), ref)) == 1  # the latest only
     assert known() == [("notes:1", False, False), ("notes:0", False, True)]
-    run(leaks.note(operations(), {ref: "notes:2"}, 9))
+    run(leaks.record_leaks(operations(), {ref: "notes:2"}, 9))
     assert known() == [("notes:2", True, False), ("notes:1", False, False)]  # the revoked one is over
 
 
@@ -164,5 +166,5 @@ def test_an_environment_was_seen_by_nobody_else() -> None:
         Finding(ScanTarget("process", f"/proc/7/{part}"), "plain", None, 0, (ref,), "f", "i")
         for part in ("environ", "cmdline")
     ]
-    assert seen_by_others(found[:1]) == {}
-    assert seen_by_others(found) == {ref: "/proc/7/cmdline"}
+    assert find_leaked_entries(found[:1]) == {}
+    assert find_leaked_entries(found) == {ref: "/proc/7/cmdline"}

@@ -17,9 +17,9 @@ from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
 from factorywager.rotation.driver import Driver, Facts, Means
 from factorywager.rotation.drivers.generated import Generated
-from factorywager.rotation.machine import Machine
+from factorywager.rotation.machine import RotationMachine
 from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from harness.forks import fork, status_of
 from rotation.campaign import NOW, STEPS, campaign, drawn, rotations, store, stored
 
@@ -99,8 +99,8 @@ def door(tmp_path: Path) -> Door:
     return Door(tmp_path / "door", Facts())
 
 
-def _task(ref: Ref, **more: Any) -> Task:
-    return Task(ref, "door", {}, **more)
+def _task(ref: Ref, **more: Any) -> RotationTask:
+    return RotationTask(ref, "door", {}, **more)
 
 
 _FACTS = {
@@ -279,7 +279,7 @@ def test_undoing_does_not_lose_the_only_value_that_a_target_has(door: Door) -> N
         run(mine.rotate(_task(ref)))
     door.trouble = {}
     (journal,) = run(mine.journals())
-    for look in (mine.rehearse_undo, mine.undo):
+    for look in (mine.check_undo, mine.undo):
         with pytest.raises(ConflictError, match="cannot undo the rotation") as raised:
             run(look(journal))
         assert "--resume" in str(raised.value.hint)
@@ -322,7 +322,7 @@ def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: 
     mine = rotations(door.make)
     if at == "publish":
         patched = pytest.MonkeyPatch()
-        patched.setattr(Machine, "_publish", _interrupted)
+        patched.setattr(RotationMachine, "_publish", _interrupted)
     else:
         patched = None
         door.trouble = {at: DeadlineError("the target did not answer")}
@@ -342,6 +342,6 @@ def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: 
     assert (stored(ref), door.accepts(later), run(mine.journals())) == (later, True, [])
 
 
-def _interrupted(self: Machine, new: Secret, *, back: bool) -> Flow[None]:
+def _interrupted(self: RotationMachine, new: Secret, *, back: bool) -> Flow[None]:
     yield from ()
     raise DeadlineError("the store did not answer")

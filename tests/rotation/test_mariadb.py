@@ -7,12 +7,12 @@ from functools import partial
 
 import pytest
 
-from factorywager.detection.login import login_of
+from factorywager.detection.login import parse_login
 from factorywager.errors import ConflictError, DeadlineError, PlatformError, UnavailableError
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.rotation import drivers
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.databases import PLUGINS, Database
@@ -53,7 +53,7 @@ def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Databa
     url = server.renew().partition("?")[0]
     assert server.accepts(url)
     ref = store("login", url)
-    task = Task(ref, "mariadb", server.options, overlap=0)
+    task = RotationTask(ref, "mariadb", server.options, overlap=0)
     if server.is_mysql:
         with pytest.raises(PlatformError, match=r"not trusted.* add ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE"):
             run(rotations().rotate(task))
@@ -68,7 +68,7 @@ def test_rotated_and_taken_back(server: Database) -> None:
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "mariadb", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
     second = stored(ref)
     assert server.client(first) is server.overlap
     assert server.client(second)
@@ -77,7 +77,7 @@ def test_rotated_and_taken_back(server: Database) -> None:
     assert (journal.stage, server.client(first), server.client(second)) == (Stage.DONE, False, True)
     log = (server.folder / "general").read_text()
     assert f"alter user 'app'@'localhost' identified {'with' if server.is_mysql else 'via'} {server.plugin}" in log
-    assert login_of(second).password not in log
+    assert parse_login(second).password not in log
     run(mine.undo(journal))
     assert (stored(ref), server.client(first), server.client(second)) == (first, True, False)
 
@@ -94,8 +94,8 @@ def test_killed_before_every_step(server: Database, undo: bool) -> None:
 @pytest.mark.parametrize("server", EVERY, indirect=True)
 def test_sessions_end_after_a_leak(server: Database) -> None:
     ref = store("login", server.renew())
-    with server.session(login_of(stored(ref))) as session:
-        run(rotations().rotate(Task(ref, "mariadb", server.options, leaked=True)))
+    with server.session(parse_login(stored(ref))) as session:
+        run(rotations().rotate(RotationTask(ref, "mariadb", server.options, leaked=True)))
         with pytest.raises((PlatformError, UnavailableError)):
             session.query("select 1")
     assert server.accepts(stored(ref))
@@ -114,7 +114,7 @@ def test_a_password_that_has_expired(server: Database) -> None:
     ref = store("login", server.renew())
     with server.session() as session:
         session.query("alter user app@localhost password expire")
-    assert run(rotations().rotate(Task(ref, "mariadb", server.options))).stage is Stage.DONE
+    assert run(rotations().rotate(RotationTask(ref, "mariadb", server.options))).stage is Stage.DONE
     assert server.client(stored(ref))
 
 
@@ -125,7 +125,7 @@ def test_a_password_that_others_have_set_does_not_end_early(server: Database) ->
     first, third = server.renew(), server.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "mariadb", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
     assert (server.accepts(third), server.accepts(stored(ref))) == (server.overlap, True)
     if server.overlap:
         run(mine.resume(journal, waits=False))
@@ -142,7 +142,7 @@ def test_taking_back_leaves_the_password_that_others_have_set(server: Database) 
 
     interrupted = rotations(changing(drivers.make, "install", after=lose))
     with pytest.raises(DeadlineError):
-        run(interrupted.rotate(Task(ref, "mariadb", server.options)))
+        run(interrupted.rotate(RotationTask(ref, "mariadb", server.options)))
     interrupted.close()
     mine = rotations()
     (journal,) = run(mine.journals())
@@ -156,11 +156,11 @@ def test_a_user_with_an_account_for_each_host(server: Database) -> None:
     url = server.renew()
     ref = store("login", url)
     with server.session() as session:
-        session.query(f"create user app@'%' identified by '{login_of(url).password}'")
+        session.query(f"create user app@'%' identified by '{parse_login(url).password}'")
         session.query("create user app@'10.%' identified by 'another one'")
         session.query("create user app@'11.%' identified via unix_socket")
         try:
-            run(rotations().rotate(Task(ref, "mariadb", server.options)))
+            run(rotations().rotate(RotationTask(ref, "mariadb", server.options)))
             assert server.accepts(stored(ref))
             session.query("drop user app@localhost")
             assert (server.accepts(url), server.accepts(stored(ref))) == (False, True)
@@ -185,7 +185,7 @@ def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> Non
             with pytest.raises(
                 ConflictError, match=r"rejected the request, and nothing was changed: .*ALTER USER failed"
             ):
-                run(mine.rotate(Task(store("login", url), "mariadb", server.options)))
+                run(mine.rotate(RotationTask(store("login", url), "mariadb", server.options)))
             assert (server.accepts(url), run(mine.journals())) == (True, [])
         finally:
             session.query("uninstall soname 'simple_password_check'")
@@ -196,21 +196,21 @@ def test_what_cannot_be_rotated(server: Database) -> None:
     url = server.renew()
     mine = rotations()
     with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* denied"):
-        run(mine.rotate(Task(store("a", url), "mariadb", {})))
+        run(mine.rotate(RotationTask(store("a", url), "mariadb", {})))
     with pytest.raises(ConflictError, match="user nobody not found"):
-        run(mine.rotate(Task(store("b", url.replace("app", "nobody")), "mariadb", server.options)))
+        run(mine.rotate(RotationTask(store("b", url.replace("app", "nobody")), "mariadb", server.options)))
     with server.session() as session:
-        ways = f"unix_socket or mysql_native_password using password('{login_of(url).password}')"
+        ways = f"unix_socket or mysql_native_password using password('{parse_login(url).password}')"
         session.query(f"alter user app@localhost identified via {ways}")
     with pytest.raises(ConflictError, match="a different authentication plugin"):
-        run(mine.rotate(Task(store("c", url), "mariadb", server.options)))
+        run(mine.rotate(RotationTask(store("c", url), "mariadb", server.options)))
     assert (server.accepts(url), run(mine.journals())) == (True, [])
 
 
 @pytest.mark.long
 def test_what_a_new_password_would_change_besides(server: Database) -> None:
     ref = store("login", server.renew())
-    mine, task = rotations(), Task(ref, "mariadb", server.options)
+    mine, task = rotations(), RotationTask(ref, "mariadb", server.options)
     with server.session() as session:
         session.query("set global read_only = 1")
         try:

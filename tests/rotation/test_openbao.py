@@ -12,7 +12,7 @@ import pytest
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from harness.openbao import TOKEN, Api, Development
 from rotation.campaign import SERVICE, STEPS, campaign, drawn, held_off, rotations, store, stored
@@ -107,7 +107,7 @@ def test_a_server_that_is_sealed_has_not_said_no(server: Development, credential
 def test_a_new_token_may_what_the_old_one_might(server: Development) -> None:
     credential = Credential(server, "token")
     ref = store("token", credential.renew())
-    run(rotations().rotate(Task(ref, "openbao", {})))
+    run(rotations().rotate(RotationTask(ref, "openbao", {})))
     said = Api(server.port, stored(ref))("GET", "auth/token/lookup-self")[1]["data"]
     assert {key: said[key] for key in ("policies", "creation_ttl", "meta", "display_name", "orphan")} == {
         "policies": ["default", "maker"],
@@ -130,9 +130,9 @@ def test_a_token_of_a_role_stays_one(server: Development) -> None:
         ref = store(f"token-{orphan}", made["auth"]["client_token"])
         if not orphan:
             with pytest.raises(ConflictError, match="revoked together with the old one"):
-                run(mine.rotate(Task(ref, "openbao", {})))
+                run(mine.rotate(RotationTask(ref, "openbao", {})))
             store("admin", TOKEN)
-        run(mine.rotate(Task(ref, "openbao", {} if orphan else {"admin": "admin"})))
+        run(mine.rotate(RotationTask(ref, "openbao", {} if orphan else {"admin": "admin"})))
         now = Api(server.port, stored(ref))("GET", "auth/token/lookup-self")[1]["data"]
         assert (now["role"], now["bound_cidrs"]) == ("app", ["127.0.0.1"])
 
@@ -148,9 +148,9 @@ def test_a_token_that_may_not_make_another_one_like_itself(server: Development) 
         with pytest.raises(
             ConflictError, match="not enough for a rotation" if name == "ending" else "not allowed to create another"
         ):
-            run(mine.rotate(Task(ref, "openbao", {})))
+            run(mine.rotate(RotationTask(ref, "openbao", {})))
     store("admin", TOKEN)
-    run(mine.rotate(Task(tokens["periodic"], "openbao", {"admin": "admin"})))
+    run(mine.rotate(RotationTask(tokens["periodic"], "openbao", {"admin": "admin"})))
     assert Api(server.port, stored(tokens["periodic"]))("GET", "auth/token/lookup-self")[1]["data"]["period"] == 3600
     assert Api(server.port, stored(tokens["ending"]))("GET", "auth/token/lookup-self")[0] == 200
     assert not [each for each in run(mine.journals()) if each.unfinished]
@@ -161,7 +161,7 @@ def test_a_new_secret_id_has_the_limits_of_the_old_one(server: Development) -> N
     _, made = server.api("POST", "auth/approle/role/app/secret-id", limits)
     store("admin", TOKEN)
     ref = store("id", json.dumps({"role_id": "app-role", "secret_id": made["data"]["secret_id"]}))
-    run(rotations().rotate(Task(ref, "openbao", {"role": "app", "admin": "admin"})))
+    run(rotations().rotate(RotationTask(ref, "openbao", {"role": "app", "admin": "admin"})))
     now = json.loads(stored(ref))
     assert now.keys() == {"role_id", "secret_id"}
     said = server.api("POST", "auth/approle/role/app/secret-id/lookup", {"secret_id": now["secret_id"]})[1]["data"]
@@ -177,7 +177,7 @@ def test_after_a_leak_the_tokens_of_a_role_end(server: Development) -> None:
     credential = Credential(server, "secret id")
     first = credential.renew()
     token = credential.log_in(first)
-    task = Task(store("id", first), "openbao", {"role": "app", "admin": "admin"}, leaked=True)
+    task = RotationTask(store("id", first), "openbao", {"role": "app", "admin": "admin"}, leaked=True)
     assert run(rotations().rotate(task)).stage is Stage.DONE
     assert Api(server.port, token or "")("GET", "auth/token/lookup-self")[0] == 403
 
@@ -191,10 +191,10 @@ def test_what_cannot_be_rotated(server: Development) -> None:
         ({"role": "nobody", "admin": "admin"}, ArgumentValueError, "AppRole nobody not found"),
     ):
         with pytest.raises(kind, match=message):
-            run(mine.rotate(Task(ref, "openbao", options)))
+            run(mine.rotate(RotationTask(ref, "openbao", options)))
     with pytest.raises(ConflictError, match="token was issued by logging in"):
-        run(mine.rotate(Task(store("a", credential.log_in(first) or ""), "openbao", {})))
+        run(mine.rotate(RotationTask(store("a", credential.log_in(first) or ""), "openbao", {})))
     _, made = server.api("POST", "auth/token/create", {"policies": ["default"]})
     with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
-        run(mine.rotate(Task(store("b", made["auth"]["client_token"]), "openbao", {})))
+        run(mine.rotate(RotationTask(store("b", made["auth"]["client_token"]), "openbao", {})))
     assert run(mine.journals()) == []

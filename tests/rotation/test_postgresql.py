@@ -12,18 +12,18 @@ import pytest
 
 from factorywager.api import database
 from factorywager.cli.main import main
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, DeadlineError, PlatformError, UnavailableError
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
 from factorywager.rotation import drivers
 from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from factorywager.transports.postgresql.scram import verifier
-from factorywager.transports.postgresql.session import PostgreSQL
+from factorywager.transports.postgresql.session import PostgreSQLSession
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from rotation.campaign import SERVICE, campaign, drawn, full, held_off, operations, rotations, store, stored
@@ -60,7 +60,7 @@ class Role:
 
     def accepts(self, value: str) -> bool:
         try:
-            with self._server.session(login_of(value)):
+            with self._server.session(parse_login(value)):
                 return True
         except AuthenticationError:
             return False
@@ -89,10 +89,10 @@ def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
     first = role.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "postgresql", role.options)))
+    journal = run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
     second = stored(ref)
     assert (journal.stage, _psql(first), _psql(second)) == (Stage.DONE, False, True)
-    assert login_of(second).password not in server.log
+    assert parse_login(second).password not in server.log
     assert "SCRAM-SHA-256$" in server.log
     run(mine.undo(journal))
     assert (stored(ref), _psql(first), _psql(second)) == (first, True, False)
@@ -123,10 +123,10 @@ def test_killed_before_every_step(server: Postgres, way: str, undo: bool) -> Non
 @pytest.mark.long
 def test_a_password_alone_and_the_url_that_holds_it(server: Postgres) -> None:
     url = Role(server, {}).renew()
-    ref, other = store("password", login_of(url).password), store("url", url)
+    ref, other = store("password", parse_login(url).password), store("url", url)
     without = server.url(Login("app", "")).replace(":@", "@")
-    run(rotations().rotate(Task(ref, "postgresql", {"url": without}, also=("url",))))
-    assert login_of(stored(other)) == ("app", stored(ref))
+    run(rotations().rotate(RotationTask(ref, "postgresql", {"url": without}, also=("url",))))
+    assert parse_login(stored(other)) == ("app", stored(ref))
     assert _psql(stored(other))
 
 
@@ -135,14 +135,14 @@ def test_sessions_outlive_a_password_unless_it_leaked(server: Postgres) -> None:
     role = Role(server, _WAYS["two roles"])
     ref = store("login", role.renew())
     mine = rotations()
-    with server.session(login_of(stored(ref))) as session:
-        journal = run(mine.rotate(Task(ref, "postgresql", role.options)))
+    with server.session(parse_login(stored(ref))) as session:
+        journal = run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
         assert journal.items[0].state is RotationState.DRAINING  # the old role is still in use
         assert session.query("select 1") == [["1"]]
         run(mine.resume(journal, waits=False))
         assert session.query("select 1") == [["1"]]
-    with server.session(login_of(stored(ref))) as session:
-        run(mine.rotate(Task(ref, "postgresql", role.options, leaked=True)))
+    with server.session(parse_login(stored(ref))) as session:
+        run(mine.rotate(RotationTask(ref, "postgresql", role.options, leaked=True)))
         with pytest.raises((PlatformError, UnavailableError)):
             session.query("select 1")
 
@@ -164,7 +164,7 @@ def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres
 
     interrupted = rotations(changing(drivers.make, "install", before=lose))
     with pytest.raises(DeadlineError):
-        run(interrupted.rotate(Task(ref, "postgresql", role.options)))
+        run(interrupted.rotate(RotationTask(ref, "postgresql", role.options)))
     interrupted.close()
     mine = rotations()
     (journal,) = run(mine.journals())
@@ -188,16 +188,16 @@ def test_a_url_with_a_host_name_and_a_port(server: Postgres) -> None:
 @pytest.mark.long
 def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
     role = Role(server, {})
-    login = login_of(role.renew())
+    login = parse_login(role.renew())
     trusted = f"?sslmode=verify-full&sslrootcert={server.authority.file}"
     mine = rotations()
     ref = store("login", server.url(login) + trusted)
-    run(mine.rotate(Task(ref, "postgresql", {})))
+    run(mine.rotate(RotationTask(ref, "postgresql", {})))
     assert stored(ref).endswith(trusted)
     assert _psql(stored(ref))
     other = store("other", stored(ref).replace(trusted, "?sslmode=verify-full&sslrootcert=system"))
     with pytest.raises(PlatformError, match=r"the certificate of 127.0.0.1:\d+ is not trusted: "):
-        run(mine.rotate(Task(other, "postgresql", {})))
+        run(mine.rotate(RotationTask(other, "postgresql", {})))
 
 
 @pytest.mark.long
@@ -218,7 +218,7 @@ def test_what_store_db_has_stored_names_its_driver(server: Postgres, monkeypatch
         run(operations().set_many(service, {f"{first}-{name}": Secret(value) for name, value in values.items()}))
         assert main(["rotate", f"{first}-password", "--service", service]) == 0
         found = run(database.load(operations(), service))
-        assert found.place() == f"postgresql://me%40corp@{place}"
+        assert found.url_without_password() == f"postgresql://me%40corp@{place}"
         assert found.password != Secret("made-up")
         assert _psql(found.url().reveal())
         server.query("alter role \"me@corp\" password 'made-up'")
@@ -229,7 +229,7 @@ def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
     role = Role(server, _WAYS["by another"])
     ref = store("login", role.renew())
     third = role.renew()  # the server refuses what is stored, which is found out before anything is done
-    run(rotations().rotate(Task(ref, "postgresql", role.options)))
+    run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
     assert (role.accepts(stored(ref)), role.accepts(third)) == (True, False)
 
 
@@ -244,7 +244,7 @@ def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
 def test_options_that_say_too_little(options: dict[str, Any], message: str) -> None:
     ref = store("password", "made-up")
     with pytest.raises(Exception, match=message):
-        run(rotations().rotate(Task(ref, "postgresql", options)))
+        run(rotations().rotate(RotationTask(ref, "postgresql", options)))
     assert stored(Ref(SERVICE, "password")) == "made-up"
 
 
@@ -255,7 +255,7 @@ def test_one_who_may_not_change_the_password(server: Postgres) -> None:
     store("other", Role(server, {"roles": ["app_a"]}).renew())
     mine = rotations()
     with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* permission"):
-        run(mine.rotate(Task(store("login", first), "postgresql", role.options)))
+        run(mine.rotate(RotationTask(store("login", first), "postgresql", role.options)))
     assert (role.accepts(first), run(mine.journals())) == (True, [])
 
 
@@ -264,18 +264,18 @@ def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: p
     """Neon's error is mocked, with the text that its users report."""
     role = Role(server, {})
     first = role.renew()
-    query, sent = PostgreSQL.query, []
+    query, sent = PostgreSQLSession.query, []
 
-    def query_neon(session: PostgreSQL, text: str) -> Any:
+    def query_neon(session: PostgreSQLSession, text: str) -> Any:
         sent.append(text)
         if text == "commit":
             raise PlatformError('{"error":"Neon only supports being given plaintext passwords"}', native="XX000")
         return query(session, text)
 
-    monkeypatch.setattr(PostgreSQL, "query", query_neon)
+    monkeypatch.setattr(PostgreSQLSession, "query", query_neon)
     mine = rotations()
     with pytest.raises(ConflictError, match="only accepts new passwords in plaintext") as caught:
-        run(mine.rotate(Task(ref := store("login", first), "postgresql", {})))
+        run(mine.rotate(RotationTask(ref := store("login", first), "postgresql", {})))
     assert "Neon console" in (caught.value.hint or "")
     assert ["SCRAM-SHA-256$" in text for text in sent if text.startswith("alter role")] == [True]
     assert (stored(ref), role.accepts(first), run(mine.journals())) == (first, True, [])
@@ -288,7 +288,7 @@ def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
     ref = store("login", role.renew())
     role.renew()
     with pytest.raises(ConflictError, match="rejects all known credentials"):
-        run(rotations().rotate(Task(ref, "postgresql", {})))
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
 
 
 @pytest.mark.long
@@ -299,7 +299,7 @@ def test_the_server_chooses_how_it_keeps_a_password(server: Postgres, demanded: 
     server.query("alter system set password_encryption = 'md5'", "select pg_reload_conf()")
     try:
         ref = store("login", Role(server, {}).renew())
-        run(rotations().rotate(Task(ref, "postgresql", {})))
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
         assert _psql(stored(ref))
         with server.session() as session:
             ((kept,),) = session.query("select rolpassword from pg_authid where rolname = 'app'")
@@ -315,7 +315,7 @@ def test_a_role_without_a_password_gets_none(server: Postgres) -> None:
     ref = store("login", role.renew())
     server.query("alter role app password null")
     with pytest.raises(ConflictError, match="app has no password"):
-        run(rotations().rotate(Task(ref, "postgresql", role.options)))
+        run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
     assert not role.accepts(stored(ref))
 
 
@@ -323,16 +323,16 @@ def test_a_role_without_a_password_gets_none(server: Postgres) -> None:
 @pytest.mark.parametrize("asks", [True, False], ids=["auth_query", "auth_file"])
 def test_through_a_pooler(server: Postgres, asks: bool) -> None:
     """PgBouncer refuses a password with a code of its own; from a file, it knows the old one only."""
-    login = login_of(Role(server, {}).renew())
+    login = parse_login(Role(server, {}).renew())
     with server.pooled(login, asks=asks) as url:
         ref = store("login", url)
         if asks:
-            run(rotations().rotate(Task(ref, "postgresql", {})))
+            run(rotations().rotate(RotationTask(ref, "postgresql", {})))
             assert stored(ref) != url
             assert _psql(stored(ref))
         else:
             with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
-                run(rotations().rotate(Task(ref, "postgresql", {})))
+                run(rotations().rotate(RotationTask(ref, "postgresql", {})))
             assert (stored(ref), _psql(server.url(login)), run(rotations().journals())) == (url, True, [])
 
 
@@ -340,13 +340,13 @@ def test_through_a_pooler(server: Postgres, asks: bool) -> None:
 def test_a_password_that_a_pooler_does_not_know_is_not_lost(server: Postgres) -> None:
     """The stored one was outdated, so nothing can be taken back: only the entry has what the server accepts now."""
     role = Role(server, _WAYS["by another"])
-    outdated = login_of(role.renew())
-    login = login_of(role.renew())
+    outdated = parse_login(role.renew())
+    login = parse_login(role.renew())
     with server.pooled(login, asks=False) as url:
         ref = store("login", url.replace(login.password, outdated.password))
         with pytest.raises(ConflictError, match="was set on the target and stored"):
-            run(rotations().rotate(Task(ref, "postgresql", role.options)))
-        assert role.accepts(server.url(login_of(stored(ref))))
+            run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
+        assert role.accepts(server.url(parse_login(stored(ref))))
 
 
 @pytest.mark.long
@@ -354,9 +354,9 @@ def test_a_standby_is_noticed_before_anything_is_done() -> None:
     standby = Postgres(standby=True)
     try:
         ref, mine = store("login", standby.url(ADMIN)), rotations()
-        for look in (mine.rehearse, mine.rotate):
+        for look in (mine.check_writable, mine.rotate):
             with pytest.raises(ConflictError, match="the server is a read-only standby") as raised:
-                run(look(Task(ref, "postgresql", {})))
+                run(look(RotationTask(ref, "postgresql", {})))
             assert "for the primary (options=admin=NAME)" in str(raised.value.hint)
         assert (stored(ref), run(mine.journals())) == (standby.url(ADMIN), [])
     finally:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     AuthenticationError,
     BestPracticeWarning,
@@ -19,10 +19,10 @@ from factorywager.errors import (
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.transports.postgresql.scram import verifier
-from factorywager.transports.postgresql.session import PostgreSQL
+from factorywager.transports.postgresql.session import PostgreSQLSession
 from harness.postgres import ADMIN, Postgres
 from harness.process import PATIENCE, eventually
 from rotation.campaign import rotations, store, stored
@@ -49,7 +49,7 @@ def server(shared: Postgres) -> Iterator[Postgres]:
 
 def accepts(server: Postgres, login: Login, port: int | None = None) -> bool:
     try:
-        with PostgreSQL(
+        with PostgreSQLSession(
             "127.0.0.1", port or server.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE)
         ):
             return True
@@ -63,8 +63,8 @@ def test_settings_that_would_forbid_the_change(server: Postgres, setting: str, l
     """As roles have them that only read, or whose tables are to belong to somebody else."""
     server.query(f"alter role app set {setting}")
     ref = store("login", server.url(FIRST))
-    assert run(rotations().rotate(Task(ref, "postgresql", {}, leaked=leaked))).stage is Stage.DONE
-    assert (accepts(server, FIRST), accepts(server, login_of(stored(ref)))) == (False, True)
+    assert run(rotations().rotate(RotationTask(ref, "postgresql", {}, leaked=leaked))).stage is Stage.DONE
+    assert (accepts(server, FIRST), accepts(server, parse_login(stored(ref)))) == (False, True)
 
 
 @pytest.mark.parametrize("options", [{}, {"admin": "admin"}])
@@ -76,12 +76,12 @@ def test_programs_that_use_all_connections_of_a_role(server: Postgres, options: 
     mine = rotations()
     if options:
         with server.session(FIRST) as session:
-            assert run(mine.rotate(Task(ref, "postgresql", options))).stage is Stage.DONE
+            assert run(mine.rotate(RotationTask(ref, "postgresql", options))).stage is Stage.DONE
             assert session.query("select 1") == [["1"]]
     else:
-        assert run(mine.rotate(Task(ref, "postgresql", options))).stage is Stage.DONE
+        assert run(mine.rotate(RotationTask(ref, "postgresql", options))).stage is Stage.DONE
     server.query("alter role app connection limit -1")
-    assert accepts(server, login_of(stored(ref)))
+    assert accepts(server, parse_login(stored(ref)))
 
 
 def test_a_role_whose_time_is_over(server: Postgres) -> None:
@@ -90,7 +90,7 @@ def test_a_role_whose_time_is_over(server: Postgres) -> None:
     store("admin", server.url(ADMIN))
     ref, mine = store("login", server.url(FIRST)), rotations()
     with pytest.raises(ConflictError, match="the password of app expired at 2020-01-01") as raised:
-        run(mine.rotate(Task(ref, "postgresql", {"admin": "admin"})))
+        run(mine.rotate(RotationTask(ref, "postgresql", {"admin": "admin"})))
     server.query(str(raised.value.hint).split("`")[1])
     assert (run(mine.journals()), accepts(server, FIRST)) == ([], True)
 
@@ -104,13 +104,15 @@ def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
     ref, mine = store("login", server.url(FIRST)), rotations()
     try:
         with server.session(FIRST) as session:
-            assert run(mine.rotate(Task(ref, "postgresql", {"admin": "admin"}, leaked=True))).stage is Stage.DONE
+            assert (
+                run(mine.rotate(RotationTask(ref, "postgresql", {"admin": "admin"}, leaked=True))).stage is Stage.DONE
+            )
             with pytest.raises((PlatformError, UnavailableError)):
                 session.query("select 1")
         options = {"admin": "admin", "roles": ["app", "other"]}
-        with server.session(login_of(stored(ref))) as session:
+        with server.session(parse_login(stored(ref))) as session:
             with pytest.raises(PlatformError, match="pg_signal_backend") as raised:
-                run(mine.rotate(Task(ref, "postgresql", options, leaked=True)))
+                run(mine.rotate(RotationTask(ref, "postgresql", options, leaked=True)))
             server.query(str(raised.value.hint).split("`")[1])
             (journal,) = [each for each in run(mine.journals()) if each.unfinished]
             assert run(mine.resume(journal)).stage is Stage.DONE
@@ -124,7 +126,7 @@ def test_sessions_that_a_pooler_keeps_after_a_leak(server: Postgres) -> None:
     with server.pooled(FIRST, asks=True, mode="transaction") as url:
         ref = store("login", url)
         with pytest.warns(BestPracticeWarning, match=r"127.0.0.1:\d+ is a connection pooler and may keep sessions"):
-            run(rotations().rotate(Task(ref, "postgresql", {}, leaked=True)))
+            run(rotations().rotate(RotationTask(ref, "postgresql", {}, leaked=True)))
 
 
 def test_a_standby_hears_of_a_new_password_later(server: Postgres) -> None:
@@ -136,8 +138,8 @@ def test_a_standby_hears_of_a_new_password_later(server: Postgres) -> None:
             server.query(f"alter role app password '{verifier(FIRST.password)}'")
             eventually(partial(accepts, server, FIRST, port), "the standby knows the first password", within=60)
             ref, mine = store("login", url), rotations()
-            assert run(mine.rotate(Task(ref, "postgresql", options))).stage is Stage.DONE
-            assert (accepts(server, FIRST), accepts(server, login_of(stored(ref)))) == (False, True)
+            assert run(mine.rotate(RotationTask(ref, "postgresql", options))).stage is Stage.DONE
+            assert (accepts(server, FIRST), accepts(server, parse_login(stored(ref)))) == (False, True)
             mine.close()
 
 
@@ -150,11 +152,11 @@ def test_a_refusal_after_the_change_does_not_mean_that_nothing_was_changed(serve
     ref, mine = store("login", server.url(Login("other", FIRST.password))), rotations()
     try:
         with pytest.raises(PlatformError, match="not permitted to log in"):
-            run(mine.rotate(Task(ref, "postgresql", {"admin": "admin", "roles": ["app", "other"]})))
+            run(mine.rotate(RotationTask(ref, "postgresql", {"admin": "admin", "roles": ["app", "other"]})))
         server.query("alter role app login")
         (journal,) = run(mine.journals())
         assert run(mine.resume(journal)).stage is Stage.DONE
-        assert accepts(server, login_of(stored(ref)))
+        assert accepts(server, parse_login(stored(ref)))
     finally:
         server.query("alter system reset password_encryption", "drop role other")
         server.allow("scram-sha-256")

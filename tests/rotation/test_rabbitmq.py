@@ -18,14 +18,14 @@ from typing import Any
 
 import pytest
 
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import Task
-from factorywager.rotation.wire.amqp_session import Amqp, _frame
+from factorywager.rotation.rotations import RotationTask
+from factorywager.rotation.wire.amqp_session import AmqpSession, _encode_frame
 from factorywager.testing import DriverConformance
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
@@ -105,8 +105,8 @@ class Server:
     def url(self, login: Login) -> str:
         return f"amqp://{login.user}:{login.password}@127.0.0.1:{self.port}/"
 
-    def session(self, login: Login) -> Amqp:
-        return Amqp("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+    def session(self, login: Login) -> AmqpSession:
+        return AmqpSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
 
 class User:
@@ -132,17 +132,19 @@ class User:
 
     def accepts(self, value: str) -> bool:
         try:
-            with self._server.session(login_of(value)):
+            with self._server.session(parse_login(value)):
                 return True
         except AuthenticationError:
             return False
 
 
-class Connection(Amqp):
+class Connection(AmqpSession):
     """One that goes on where a login is enough for the library, so that the server lists it."""
 
     def open(self) -> None:
-        self._stream.send(_frame((10, 31), struct.pack(">HLH", 1, 1 << 17, 0)) + _frame((10, 40), b"\x01/\x00\x00"))
+        self._stream.send(
+            _encode_frame((10, 31), struct.pack(">HLH", 1, 1 << 17, 0)) + _encode_frame((10, 40), b"\x01/\x00\x00")
+        )
         self._expect((10, 41))
 
 
@@ -170,11 +172,11 @@ def test_what_else_the_server_knows_of_the_user_stays(server: Server) -> None:
     user = User(server)
     first, mine = user.renew(), rotations()
     for algorithm in ("sha512", "md5", "sha256"):
-        kept = b64encode(b"salt" + hashlib.new(algorithm, b"salt" + login_of(first).password.encode()).digest())
+        kept = b64encode(b"salt" + hashlib.new(algorithm, b"salt" + parse_login(first).password.encode()).digest())
         said = {"hashing_algorithm": f"rabbit_password_hashing_{algorithm}", "tags": "monitoring,policymaker"}
         server.api("PUT", "users/app", {"password_hash": kept.decode(), **said})
         ref = store("login", first)
-        run(mine.rotate(Task(ref, "rabbitmq", user.options)))
+        run(mine.rotate(RotationTask(ref, "rabbitmq", user.options)))
         assert user.accepts(stored(ref))
         now = server.api("GET", "users/app")
         assert (now["tags"], now["hashing_algorithm"]) == (["monitoring", "policymaker"], said["hashing_algorithm"])
@@ -185,19 +187,19 @@ def test_a_user_without_a_password_gets_none(server: Server) -> None:
     ref = store("login", user.renew())
     server.api("PUT", "users/app", {"password_hash": "", "tags": ""})
     with pytest.raises(ConflictError, match="app has no password"):
-        run(rotations().rotate(Task(ref, "rabbitmq", user.options)))
+        run(rotations().rotate(RotationTask(ref, "rabbitmq", user.options)))
     assert server.api("GET", "users/app")["password_hash"] == ""
 
 
 def test_connections_end_after_a_leak(server: Server, user: User) -> None:
     ref = store("login", user.renew())
-    name = login_of(stored(ref)).user
+    name = parse_login(stored(ref)).user
     with Connection(
-        "127.0.0.1", server.port, login_of(stored(ref)), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+        "127.0.0.1", server.port, parse_login(stored(ref)), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
     ) as connection:
         connection.open()
         eventually(lambda: f"'{name}'" in str(server.api("GET", "connections")), "the server lists it", within=60)
-        run(rotations().rotate(Task(ref, "rabbitmq", user.options, leaked=True)))
+        run(rotations().rotate(RotationTask(ref, "rabbitmq", user.options, leaked=True)))
         with pytest.raises((PlatformError, UnavailableError)):  # the server says why it ends it, or just does
             connection._expect((0, 0))
 
@@ -213,12 +215,12 @@ def test_the_old_user_of_two_stays_as_long_as_it_is_connected(server: Server) ->
     first = user.renew()
     ref, mine = store("login", first), rotations()
     with Connection(
-        "127.0.0.1", server.port, login_of(first), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+        "127.0.0.1", server.port, parse_login(first), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
     ) as connection:
         connection.open()
         eventually(lambda: "'app_a'" in str(server.api("GET", "connections")), "the server lists it", within=60)
-        journal = run(mine.rotate(Task(ref, "rabbitmq", user.options, overlap=0)))
-        assert (login_of(stored(ref)).user, journal.items[0].state) == ("app_b", RotationState.DRAINING)
+        journal = run(mine.rotate(RotationTask(ref, "rabbitmq", user.options, overlap=0)))
+        assert (parse_login(stored(ref)).user, journal.items[0].state) == ("app_b", RotationState.DRAINING)
         assert user.accepts(first)
     eventually(lambda: "'app_a'" not in str(server.api("GET", "connections")), "the server forgets it", within=60)
     assert run(mine.resume(journal)).stage is Stage.DONE
@@ -231,7 +233,7 @@ def test_a_user_who_may_not_connect_once_more_is_rotated(server: Server) -> None
     ref = store("login", user.renew())
     server.api("PUT", "user-limits/app/max-connections", {"value": 0})
     try:
-        assert run(rotations().rotate(Task(ref, "rabbitmq", user.options))).stage is Stage.DONE
+        assert run(rotations().rotate(RotationTask(ref, "rabbitmq", user.options))).stage is Stage.DONE
     finally:
         server.api("DELETE", "user-limits/app/max-connections")
     assert user.accepts(stored(ref))
@@ -241,7 +243,7 @@ def test_an_administrator_by_itself(server: Server) -> None:
     server.api("PUT", "users/boss", {"password": "made-up", "tags": "administrator"})
     first = server.url(Login("boss", "made-up"))
     ref, user, mine = store("login", first), User(server), rotations()
-    journal = run(mine.rotate(Task(ref, "rabbitmq", {"management": user.options["management"]}, leaked=True)))
+    journal = run(mine.rotate(RotationTask(ref, "rabbitmq", {"management": user.options["management"]}, leaked=True)))
     assert (journal.stage, user.accepts(first), user.accepts(stored(ref))) == (Stage.DONE, False, True)
 
 
@@ -252,7 +254,7 @@ def test_a_server_that_remembers_logins() -> None:
         user = User(server)
         first = user.renew()
         ref = store("login", first)
-        assert run(rotations().rotate(Task(ref, "rabbitmq", user.options))).stage is Stage.DONE
+        assert run(rotations().rotate(RotationTask(ref, "rabbitmq", user.options))).stage is Stage.DONE
         assert (user.accepts(first), user.accepts(stored(ref))) == (False, True)
     finally:
         server.stop()
@@ -264,7 +266,7 @@ def test_what_cannot_be_rotated(server: Server) -> None:
     mine = rotations()
     others = {key: value for key, value in user.options.items() if key != "admin"}
     with pytest.raises(ConflictError, match="nothing was changed: app is not allowed to change the password"):
-        run(mine.rotate(Task(store("a", url), "rabbitmq", others)))
+        run(mine.rotate(RotationTask(store("a", url), "rabbitmq", others)))
     with pytest.raises(ConflictError, match="nothing was changed: user not found"):
-        run(mine.rotate(Task(store("b", url.replace("app", "nobody")), "rabbitmq", user.options)))
+        run(mine.rotate(RotationTask(store("b", url.replace("app", "nobody")), "rabbitmq", user.options)))
     assert (user.accepts(url), run(mine.journals())) == (True, [])

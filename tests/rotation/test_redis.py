@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import Task
-from factorywager.rotation.wire.redis_session import Redis
+from factorywager.rotation.rotations import RotationTask
+from factorywager.rotation.wire.redis_session import RedisSession
 from factorywager.testing import DriverConformance
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
@@ -55,8 +55,8 @@ class Server:
     def url(self, login: Login) -> str:
         return f"redis://{login.user}:{login.password}@127.0.0.1:{self.port}/0"
 
-    def session(self, login: Login = ADMIN) -> Redis:
-        return Redis("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+    def session(self, login: Login = ADMIN) -> RedisSession:
+        return RedisSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
     def renew(self) -> str:
         login = Login("app", os.urandom(8).hex())
@@ -67,7 +67,7 @@ class Server:
 
     def accepts(self, value: str) -> bool:
         try:
-            with self.session(login_of(value)):
+            with self.session(parse_login(value)):
                 return True
         except AuthenticationError:
             return False
@@ -116,11 +116,11 @@ def test_rotated_and_kept_by_a_server_that_starts_anew(server: Server) -> None:
     mine = rotations()
     with server.session() as listener:
         listener.command("MONITOR")
-        journal = run(mine.rotate(Task(ref, "redis", server.options)))
+        journal = run(mine.rotate(RotationTask(ref, "redis", server.options)))
         heard = str(listener._stream._reader.peek())
     second = stored(ref)
     assert "(redacted)" in heard
-    assert login_of(second).password not in heard
+    assert parse_login(second).password not in heard
     server.process.stop()
     server.start()
     assert (journal.stage, _client(first), _client(second)) == (Stage.DONE, False, True)
@@ -139,12 +139,12 @@ def test_both_are_valid_and_sessions_end_after_a_leak(server: Server) -> None:
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "redis", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "redis", server.options, overlap=3600)))
     assert server.accepts(first)
     assert server.accepts(stored(ref))
     run(mine.resume(journal, waits=False))
-    with server.session(login_of(stored(ref))) as session:
-        run(mine.rotate(Task(ref, "redis", server.options, leaked=True)))
+    with server.session(parse_login(stored(ref))) as session:
+        run(mine.rotate(RotationTask(ref, "redis", server.options, leaked=True)))
         with pytest.raises((UnavailableError, PlatformError)):
             session.command("PING")
 
@@ -201,9 +201,9 @@ def test_a_server_with_a_configuration_of_its_own(other: Callable[..., str], tmp
     config.write_text(f"requirepass {FIRST}\n" if where == "file" else "maxclients 100\n")
     url = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
     ref = store("cache", url)
-    run(rotations().rotate(Task(ref, "redis", {})))
+    run(rotations().rotate(RotationTask(ref, "redis", {})))
     again = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
-    new = login_of(stored(ref)).password
+    new = parse_login(stored(ref)).password
     assert (_client(again), _client(again.replace(FIRST, new))) == (False, True)
 
 
@@ -229,7 +229,7 @@ def test_a_rewrite_that_would_stop_the_server_from_starting(
     url = other(str(config), *words)
     ref = store("cache", url)
     with pytest.raises(ConflictError, match="could prevent the server from restarting"):
-        run(rotations().rotate(Task(ref, "redis", {})))
+        run(rotations().rotate(RotationTask(ref, "redis", {})))
     assert (stored(ref), config.read_text(), _client(url)) == (url, text, True)
     assert _client(other(str(config), *words))
 
@@ -243,11 +243,11 @@ def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
     ref = store("cache", other(str(config)))
     mine = rotations()
     for _ in range(2):
-        run(mine.rotate(Task(ref, "redis", {})))
-    assert _client(other(str(config)).replace(FIRST, login_of(stored(ref)).password))
-    monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_here", lambda host: False)
+        run(mine.rotate(RotationTask(ref, "redis", {})))
+    assert _client(other(str(config)).replace(FIRST, parse_login(stored(ref)).password))
+    monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_localhost", lambda host: False)
     with pytest.raises(ConflictError, match="users may be defined in an included file"):
-        run(mine.rotate(Task(ref, "redis", {})))
+        run(mine.rotate(RotationTask(ref, "redis", {})))
 
 
 def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path) -> None:
@@ -258,7 +258,7 @@ def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path
     config.mkdir()  # nobody can write it now, not even root
     ref = store("cache", url)
     with pytest.raises(ConflictError, match="cannot save its configuration, so it would lose the new password"):
-        run(rotations().rotate(Task(ref, "redis", {})))
+        run(rotations().rotate(RotationTask(ref, "redis", {})))
     assert (stored(ref), _client(url)) == (url, True)
 
 
@@ -267,7 +267,7 @@ def test_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) ->
     (tmp_path / "redis.conf").write_text("")
     url = other(str(tmp_path / "redis.conf"))
     with pytest.raises(ConflictError, match="default has no password"):
-        run(mine.rotate(Task(store("open", url), "redis", {})))
+        run(mine.rotate(RotationTask(store("open", url), "redis", {})))
 
 
 def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
@@ -277,9 +277,9 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
     port = first.rpartition(":")[2].partition("/")[0]
     login = ("--masteruser", "copier", "--masterauth", "made-up")
 
-    def session(url: str) -> Redis:
+    def session(url: str) -> RedisSession:
         port = int(url.rpartition(":")[2].partition("/")[0])
-        return Redis("127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+        return RedisSession("127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
     def is_followed() -> bool:
         with session(first) as connection:
@@ -298,16 +298,16 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
     alone = other("--requirepass", FIRST, "--cluster-enabled", "yes", "--cluster-port", str(bus))
     for name, url in {"first": first, "second": second, "alone": alone}.items():
         with pytest.raises(ConflictError, match="the server uses replication or Redis Cluster"):
-            run(mine.rotate(Task(store(name, url), "redis", {})))
+            run(mine.rotate(RotationTask(store(name, url), "redis", {})))
 
 
 def test_no_such_user_and_no_right_to_change_one(server: Server) -> None:
     url = server.renew()
     mine = rotations()
     with pytest.raises(ConflictError, match="user nobody not found"):
-        run(mine.rotate(Task(store("a", url.replace("app", "nobody")), "redis", server.options)))
+        run(mine.rotate(RotationTask(store("a", url.replace("app", "nobody")), "redis", server.options)))
     with pytest.raises(
         ConflictError, match=r"the server rejected the request, and nothing was changed: .* no permission"
     ):
-        run(mine.rotate(Task(store("b", url), "redis", {})))
+        run(mine.rotate(RotationTask(store("b", url), "redis", {})))
     assert (server.accepts(url), run(mine.journals())) == (True, [])

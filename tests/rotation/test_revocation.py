@@ -14,7 +14,7 @@ from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.rotation import revocation
-from factorywager.rotation.commands.revoking import issuer_address
+from factorywager.rotation.commands.revoking import parse_issuer_url
 from harness.command_line import CommandLine
 from harness.issuers import GITHUB, ISSUERS, Issuer
 from harness.terminal import Terminal
@@ -56,13 +56,13 @@ def test_what_no_issuer_revokes_is_sent_to_nobody(value: str) -> None:
 
 
 def test_an_address_without_tls_is_one_on_this_machine() -> None:
-    assert issuer_address("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
-    assert issuer_address("https://gitlab.example.com") == "https://gitlab.example.com:443"
-    assert issuer_address("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
+    assert parse_issuer_url("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
+    assert parse_issuer_url("https://gitlab.example.com") == "https://gitlab.example.com:443"
+    assert parse_issuer_url("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
     with pytest.raises(ArgumentValueError, match="the issuer's URL is invalid"):
-        issuer_address("https://example.com/gitlab?x=1")
+        parse_issuer_url("https://example.com/gitlab?x=1")
     with pytest.raises(ArgumentValueError, match="does not use TLS"):
-        issuer_address("http://gitlab.example.com")
+        parse_issuer_url("http://gitlab.example.com")
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 
 from factorywager.backup.commands import backup
-from factorywager.cli.reader import read
+from factorywager.cli.reader import parse_options
 from factorywager.cli.timers import choose_scheduler
 from factorywager.errors import ArgumentValueError, UnavailableError
 from factorywager.transports import timers
@@ -34,14 +34,14 @@ BOTH = [("rotate",), ("vault", "backup", ".", "--sheet")]
     ],
 )
 def test_the_scheduler_is_optional(words: str, kind: str, folder: str) -> None:
-    options = read(backup.Options, words.split(), "fw vault backup")
+    options = parse_options(backup.Options, words.split(), "fw vault backup")
     assert (options.install_timer, options.file) == (kind, folder)
 
 
 @pytest.mark.parametrize("words", ["--install-timer sytemd DIR", "--install-timer=sytemd DIR", "--install-timer= DIR"])
 def test_a_mistyped_scheduler_is_rejected(words: str) -> None:
     with pytest.raises(ArgumentValueError):
-        read(backup.Options, words.split(), "fw vault backup")
+        parse_options(backup.Options, words.split(), "fw vault backup")
 
 
 def test_rotate_lists_the_schedulers_after_a_mistyped_one(command: CommandLine) -> None:
@@ -104,20 +104,19 @@ def test_another_system_s_definition_is_printed_with_a_warning(command: CommandL
 
 
 def test_a_task_repeats_and_survives_sleep_and_battery() -> None:
-    timer = timers.Timer("name", "R&D <a>", "C:\\R&D", ["rotate"], {})
+    timer = timers.ScheduledCommand("name", "R&D <a>", "C:\\R&D", ["rotate"], {})
     task = {
-        each.tag.partition("}")[2]: each.text
-        for each in ElementTree.fromstring(timer.text_for("task-scheduler")).iter()
+        each.tag.partition("}")[2]: each.text for each in ElementTree.fromstring(timer.render("task-scheduler")).iter()
     }
     wanted = {"WorkingDirectory": "C:\\R&D", "Interval": "PT1H", "StartWhenAvailable": "true"}
     wanted |= {"DisallowStartIfOnBatteries": "false", "StopIfGoingOnBatteries": "false"}
     assert wanted.items() <= task.items()
-    assert "Repetition" not in timer._replace(every="daily").text_for("task-scheduler")
+    assert "Repetition" not in timer._replace(every="daily").render("task-scheduler")
     with pytest.raises(ArgumentValueError, match="longer than 260"):
-        timer._replace(directory="C:\\" + "a" * 258).text_for("task-scheduler")
+        timer._replace(directory="C:\\" + "a" * 258).render("task-scheduler")
 
 
 def test_a_timer_finds_a_user_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(site, "USER_SITE", IMPORT_PATH)
-    agent = plistlib.loads(timers.Timer("name", "", "/", ["rotate"], {}).text_for("launchd").encode())
+    agent = plistlib.loads(timers.ScheduledCommand("name", "", "/", ["rotate"], {}).render("launchd").encode())
     assert agent["ProgramArguments"][:4] == [sys.executable, "-E", "-P", "-m"]

@@ -18,7 +18,7 @@ from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.rotation.drivers import ssh
 from factorywager.rotation.key_pairs import public_ssh_key
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from harness.parts import require
 from harness.ports import free_ports
@@ -137,7 +137,7 @@ def test_a_key_that_may_only_start_one_command(server: Server) -> None:
     server.keys.write_text(server.keys.read_text().replace("restrict,", f'restrict,command="echo deployed >> {runs}",'))
     lines, ref, mine = server.keys.read_text(), store("key", first), rotations()
     with pytest.raises(ConflictError, match="restricts this key to a forced command"):
-        run(mine.rotate(Task(ref, "ssh", server.options)))
+        run(mine.rotate(RotationTask(ref, "ssh", server.options)))
     assert runs.read_text() == "deployed\n"
     assert (server.keys.read_text(), stored(ref), run(mine.journals())) == (lines, first, [])
 
@@ -147,7 +147,7 @@ def test_rotated_and_taken_back(server: Server) -> None:
     first = server.renew()
     ref = store("key", first)
     mine = rotations()
-    journal = run(mine.rotate(Task(ref, "ssh", server.options, overlap=3600)))
+    journal = run(mine.rotate(RotationTask(ref, "ssh", server.options, overlap=3600)))
     second = stored(ref)
     assert server.accepts(first)
     assert server.accepts(second)
@@ -164,7 +164,7 @@ def test_rotated_and_taken_back(server: Server) -> None:
 def test_after_a_leak_sessions_end(server: Server) -> None:
     ref = store("key", server.renew())
     with server.session(stored(ref)) as session:
-        journal = run(rotations().rotate(Task(ref, "ssh", server.options, leaked=True)))
+        journal = run(rotations().rotate(RotationTask(ref, "ssh", server.options, leaked=True)))
         assert session.wait(timeout=60) == 255  # ssh's own status: the connection is gone
     assert (journal.stage, server.accepts(stored(ref))) == (Stage.DONE, True)
 
@@ -198,13 +198,13 @@ def test_what_cannot_be_rotated(server: Server) -> None:
     first = server.renew()
     mine = rotations()
     with pytest.raises(ArgumentValueError, match="server that the key logs in to"):
-        run(mine.rotate(Task(store("key", first), "ssh", {"host": "-oProxyCommand=x@y"})))
+        run(mine.rotate(RotationTask(store("key", first), "ssh", {"host": "-oProxyCommand=x@y"})))
     unknown = {**server.options, "option": "UserKnownHostsFile=/dev/null"}
     with pytest.raises(PlatformError, match="Host key verification failed"):
-        run(mine.rotate(Task(store("key", first), "ssh", unknown)))
+        run(mine.rotate(RotationTask(store("key", first), "ssh", unknown)))
     server.renew()
     with pytest.raises(ConflictError, match="rejects the stored key"):
-        run(mine.rotate(Task(store("key", first), "ssh", server.options)))
+        run(mine.rotate(RotationTask(store("key", first), "ssh", server.options)))
     with pytest.raises(CorruptError, match="expected the secret to be an SSH private key"):
         public_ssh_key(b"made-up")
     assert run(mine.journals()) == []

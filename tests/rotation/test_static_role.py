@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.detection.login import Login, login_of
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
@@ -23,7 +23,7 @@ from factorywager.ledger.journal import Stage
 from factorywager.operations import Operations
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from factorywager.stores.memory import MemoryStore
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
@@ -65,7 +65,7 @@ class Role:
 
     def accepts(self, value: str) -> bool:
         try:
-            with self.postgres.session(login_of(value)):
+            with self.postgres.session(parse_login(value)):
                 return True
         except AuthenticationError:
             return False
@@ -105,15 +105,15 @@ def test_killed_before_every_step(role: Role, undo: bool) -> None:
 
 
 def test_a_password_alone(role: Role) -> None:
-    ref = store("password", login_of(role.renew()).password)
-    run(rotations().rotate(Task(ref, "openbao", role.options)))
+    ref = store("password", parse_login(role.renew()).password)
+    run(rotations().rotate(RotationTask(ref, "openbao", role.options)))
     assert role.accepts(role.postgres.url(Login("app", stored(ref))))
 
 
 def test_what_the_server_has_replaced_by_itself_is_taken_over(role: Role) -> None:
     ref = store("login", role.renew())
     now = role.renew()
-    run(rotations().rotate(Task(ref, "openbao", role.options)))
+    run(rotations().rotate(RotationTask(ref, "openbao", role.options)))
     assert stored(ref) == now
 
 
@@ -129,7 +129,7 @@ def test_the_database_refuses_what_the_server_asks_for(role: Role) -> None:
     try:
         mine = rotations(changing(hasty, "mint", before=lambda: role.postgres.query("alter role app rename to away")))
         with pytest.raises(StoreError) as raised:
-            run(mine.rotate(Task(ref, "openbao", role.options)))
+            run(mine.rotate(RotationTask(ref, "openbao", role.options)))
         assert not isinstance(raised.value, ConflictError)
         mine.close()
     finally:
@@ -142,21 +142,21 @@ def test_the_database_refuses_what_the_server_asks_for(role: Role) -> None:
 
 def test_sessions_end_after_a_leak(role: Role) -> None:
     ref = store("login", role.renew())
-    with role.postgres.session(login_of(stored(ref))) as session:
-        run(rotations().rotate(Task(ref, "openbao", role.options, leaked=True)))
+    with role.postgres.session(parse_login(stored(ref))) as session:
+        run(rotations().rotate(RotationTask(ref, "openbao", role.options, leaked=True)))
         with pytest.raises((PlatformError, UnavailableError)):
             session.query("select 1")
 
 
 def test_what_cannot_be_rotated(role: Role, monkeypatch: pytest.MonkeyPatch) -> None:
     first = role.renew()
-    ref, mine = store("password", login_of(first).password), rotations()
+    ref, mine = store("password", parse_login(first).password), rotations()
     for options, message in (
         ({"static": "nobody"}, "static role nobody not found"),
         ({"static": "a", "role": "b"}, "cannot be used together"),
     ):
         with pytest.raises(ArgumentValueError, match=message):
-            run(mine.rotate(Task(ref, "openbao", options)))
+            run(mine.rotate(RotationTask(ref, "openbao", options)))
     role.done(
         "POST", "sys/policies/acl/reader", {"policy": 'path "database/static-creds/*" { capabilities = ["read"] }'}
     )
@@ -165,5 +165,5 @@ def test_what_cannot_be_rotated(role: Role, monkeypatch: pytest.MonkeyPatch) -> 
     reader = rotations()
     mine.close()
     with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
-        run(reader.rotate(Task(ref, "openbao", role.options)))
+        run(reader.rotate(RotationTask(ref, "openbao", role.options)))
     assert (role.accepts(first), run(reader.journals())) == (True, [])

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.detection.login import login_of
+from factorywager.detection.login import parse_login
 from harness.databases import Database
 from harness.parts import require
 from harness.ports import free_ports
@@ -89,7 +89,7 @@ def test_the_same_verdict_as_mariadbs_client(
     url = f"{mariadb.renew().replace('127.0.0.1', host)}shop?{options.format(**files)}"
     argv = [*require("mariadb"), "--no-defaults", "--protocol=tcp", f"--host={host}", f"--port={mariadb.port}"]
     argv += ["--user=app", *flags.format(**files).split(), "--execute=select 1"]
-    environment = {"MYSQL_PWD": login_of(url).password}
+    environment = {"MYSQL_PWD": parse_login(url).password}
     done = subprocess.run(argv, env=environment, capture_output=True, text=True, timeout=60)
     assert (done.returncode != 0) is bool(error), done.stderr
     check_rotation(url, error, capfd, "--with", "admin=admin")
@@ -112,7 +112,7 @@ def test_the_same_verdict_as_mariadbs_client(
 def test_tls_options_count_in_every_form_of_entry(
     value: str, url: str, mariadb: Database, files: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
-    fields = {**files, "port": mariadb.port, "password": login_of(mariadb.renew()).password}
+    fields = {**files, "port": mariadb.port, "password": parse_login(mariadb.renew()).password}
     options = ["--with", f"url={url.format(**fields)}"] if url else []
     check_rotation(value.format(**fields), "not trusted", capfd, "--driver", "mariadb", *options)
 

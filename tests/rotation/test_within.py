@@ -12,9 +12,9 @@ from factorywager.cli.main import main
 from factorywager.detection.login import Login
 from factorywager.errors import ArgumentValueError, AuthenticationError
 from factorywager.flow.blocking import run
-from factorywager.matching.accesses import accesses
+from factorywager.matching.accesses import find_logins
 from factorywager.model import Secret
-from factorywager.rotation.rotations import Task
+from factorywager.rotation.rotations import RotationTask
 from harness.postgres import ADMIN, Postgres
 from rotation.campaign import SERVICE, operations, rotations, store, stored
 
@@ -78,7 +78,7 @@ def test_only_the_password_changes(server: Postgres, form: str) -> None:
     assert stored(ref) == first
     assert main(line) == 0
     second = stored(ref)
-    password = accesses(second)[0].login.password if accesses(second) else second
+    password = find_logins(second)[0].login.password if find_logins(second) else second
     assert second in (written.format(port=server.port, password=each) for each in (password, f'"{password}"'))
     assert (accepts(server, FIRST), accepts(server, password)) == (False, True)
     assert main(["rotate", "--undo", "database", "--service", SERVICE]) == 0
@@ -154,5 +154,5 @@ def test_refused_before_any_change(text: str, options: dict[str, Any], message: 
     ref = store("database", text)
     mine = rotations()
     with pytest.raises(ArgumentValueError, match=message):
-        run(mine.rotate(Task(ref, "postgresql", options)))
+        run(mine.rotate(RotationTask(ref, "postgresql", options)))
     assert (stored(ref), run(mine.journals())) == (text, [])

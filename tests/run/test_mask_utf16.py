@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.matching.hidden import hidden
-from factorywager.matching.masker import Masker, Plain
+from factorywager.matching.hidden import list_masked_forms
+from factorywager.matching.masker import Masker, PurePythonFinder
 
 
 @pytest.mark.parametrize("codec", ["utf-16-le", "utf-16-be"])
 @pytest.mark.parametrize("value", ["made-up-9f8Qz7Lk", "пароль-made-up-47€", "made-up-first\nmade-up-second"])
 @pytest.mark.parametrize("text", ["{0}", "is {0}", "{0} was it\r\n", "я{0}я", "a {0} b {0} c"])
 def test_the_text_around_a_mask_survives_any_split(codec: str, value: str, text: str) -> None:
-    data, forms = text.format(value.replace("\n", "\r\n")).encode(codec), hidden({"KEY": value.encode()})
+    data, forms = text.format(value.replace("\n", "\r\n")).encode(codec), list_masked_forms({"KEY": value.encode()})
     for size in (1, 7, len(data)):
-        masker = Masker(forms, Plain, keeps_utf_16=True)
+        masker = Masker(forms, PurePythonFinder, keeps_utf_16=True)
         pieces = [bytes(each) for at in range(0, len(data), size) for each in masker.feed(data[at : at + size])]
         assert b"".join([*pieces, *masker.end()]).decode(codec) == text.format("[masked:KEY]")

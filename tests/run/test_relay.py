@@ -11,10 +11,10 @@ from functools import partial
 
 import pytest
 
-from factorywager.matching.hidden import Hidden
-from factorywager.matching.masker import Masker, Plain, bracketed
+from factorywager.matching.hidden import MaskedForm
+from factorywager.matching.masker import Masker, PurePythonFinder, format_mask
 from factorywager.running.masking import MaskEngine
-from factorywager.transports.supervision.relay import Relay
+from factorywager.transports.supervision.relay import OutputRelay
 from harness.process import PATIENCE
 from harness.repeats import often
 
@@ -35,13 +35,13 @@ def _terminal() -> tuple[int, int]:
 _KINDS = {"pipe": _pipe, "terminal": _terminal}
 
 
-def _values(chance: random.Random) -> list[Hidden]:
+def _values(chance: random.Random) -> list[MaskedForm]:
     """Nested, overlapping, adjacent and of several lines, because the alphabet is small."""
     texts = {bytes(chance.choices(_ALPHABET, k=chance.randint(8, 14))) for _ in range(chance.randint(1, 8))}
-    return [Hidden(text, f"N{number}") for number, text in enumerate(sorted(texts))]
+    return [MaskedForm(text, f"N{number}") for number, text in enumerate(sorted(texts))]
 
 
-def _text(values: list[Hidden], chance: random.Random) -> bytes:
+def _text(values: list[MaskedForm], chance: random.Random) -> bytes:
     parts = [
         chance.choice((chance.choice(values).text, bytes(chance.choices(_ALPHABET, k=chance.randint(0, 9)))))
         for _ in range(chance.randint(1, 20))
@@ -49,7 +49,7 @@ def _text(values: list[Hidden], chance: random.Random) -> bytes:
     return b"".join(parts) + _END
 
 
-def _expected(text: bytes, values: list[Hidden]) -> bytes:
+def _expected(text: bytes, values: list[MaskedForm]) -> bytes:
     """Every occurrence hidden, those that overlap by one mask: byte by byte, over the whole text."""
     begins = {at: [] for at in range(len(text))}  # type: dict[int, list[Hidden]]
     for each in values:
@@ -62,7 +62,7 @@ def _expected(text: bytes, values: list[Hidden]) -> bytes:
         if begins[at]:
             longest = max(begins[at], key=lambda each: len(each.text))
             if at >= masked:
-                out += bracketed(longest.name)
+                out += format_mask(longest.name)
             masked = max(masked, at + len(longest.text))
         if at >= masked:
             out += text[at : at + 1]
@@ -74,7 +74,7 @@ def _carried(
 ) -> bytes:
     source, inner = kind()
     read, target = os.pipe()
-    relay = Relay(source, target, make)
+    relay = OutputRelay(source, target, make)
     relay.start()
     came = bytearray()
 
@@ -102,7 +102,7 @@ def _carried(
     return bytes(came)
 
 
-def _shown(text: bytes, values: list[Hidden]) -> set[bytes]:
+def _shown(text: bytes, values: list[MaskedForm]) -> set[bytes]:
     return {each.text for each in values if each.text in text}
 
 
@@ -116,7 +116,7 @@ def _holds_for(kind: str, count: int) -> None:
     for number in range(count):
         values = _values(chance)
         text = _text(values, chance)
-        make = partial(Masker, values, MaskEngine if number % 2 else Plain)
+        make = partial(Masker, values, MaskEngine if number % 2 else PurePythonFinder)
         came = _carried(_KINDS[kind], text, make, chance)
         expected = _expected(text, values)
         if came != expected:  # a pause has shown up to three bytes of a beginning
@@ -139,7 +139,7 @@ def test_a_beginning_is_shown_after_a_pause_and_a_longer_one_is_not() -> None:
     for begun, seen in ((b"pas", b"pas"), (b"passw", b"")):
         source, inner = os.pipe()
         read, target = os.pipe()
-        relay = Relay(source, target, lambda: Masker([Hidden(b"password-made-up", "N")], Plain))
+        relay = OutputRelay(source, target, lambda: Masker([MaskedForm(b"password-made-up", "N")], PurePythonFinder))
         relay.start()
         os.write(inner, b"> " + begun)
         came = b""
@@ -159,7 +159,7 @@ def test_a_program_learns_that_nobody_reads() -> None:
     source, inner = os.pipe()
     read, target = os.pipe()
     os.close(read)
-    relay = Relay(source, target, lambda: Masker([], Plain))
+    relay = OutputRelay(source, target, lambda: Masker([], PurePythonFinder))
     relay.start()
     with pytest.raises(BrokenPipeError):
         _fill(inner)
@@ -175,7 +175,7 @@ def test_a_stream_is_closed_if_masking_fails() -> None:
 
     source, inner = os.pipe()
     read, target = os.pipe()
-    relay = Relay(source, target, fails)
+    relay = OutputRelay(source, target, fails)
     relay.start()
     with pytest.raises(BrokenPipeError):
         _fill(inner)

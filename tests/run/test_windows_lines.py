@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from factorywager.transports.windows_programs import command_line, located
+from factorywager.transports.windows_programs import build_command_line, find_executable
 
 
 # what Rust's standard library makes of them (library/std/src/sys/args/windows.rs, make_bat_command_line)
@@ -25,19 +25,21 @@ from factorywager.transports.windows_programs import command_line, located
     ],
 )
 def test_an_argument_of_a_batch_file(word: str, written: str) -> None:
-    line = command_line(r"C:\made up\x.cmd", ["x", word])
+    line = build_command_line(r"C:\made up\x.cmd", ["x", word])
     assert line == rf'cmd.exe /e:ON /v:OFF /d /c ""C:\made up\x.cmd" {written}"'
 
 
 def test_the_batch_file_itself_is_no_variable() -> None:
-    assert command_line(r"C:\%PATH%\x.cmd", ["x"]) == r'cmd.exe /e:ON /v:OFF /d /c ""C:\%%cd:~,%PATH%%cd:~,%\x.cmd""'
+    assert (
+        build_command_line(r"C:\%PATH%\x.cmd", ["x"]) == r'cmd.exe /e:ON /v:OFF /d /c ""C:\%%cd:~,%PATH%%cd:~,%\x.cmd""'
+    )
 
 
 @pytest.mark.parametrize("ending", ["cmd", "BAT", "cmd. ."])  # Windows drops dots and spaces at a name's end
 @pytest.mark.parametrize("sign", ["\n", "\r", "\0"])
 def test_what_cannot_be_said_is_refused_by_its_place(ending: str, sign: str) -> None:
     with pytest.raises(PlatformError, match="argument 2 ") as caught:
-        command_line(f"x.{ending}", ["x", "get", f"made-up{sign}& calc"])
+        build_command_line(f"x.{ending}", ["x", "get", f"made-up{sign}& calc"])
     assert "made-up" not in str(caught.value)
 
 
@@ -54,22 +56,22 @@ def test_what_cannot_be_said_is_refused_by_its_place(ending: str, sign: str) -> 
     ],
 )
 def test_an_argument_of_a_program(words: list[str], written: str) -> None:
-    assert command_line("x.exe", ["x", *words]) == f"x {written}"
+    assert build_command_line("x.exe", ["x", *words]) == f"x {written}"
 
 
 @pytest.mark.parametrize(("path", "most"), [("x.cmd", 8_191), ("x.exe", 32_766)])
 def test_a_line_that_is_too_long_is_refused(path: str, most: int) -> None:
-    line = command_line(path, ["x", "a" * 100])
-    assert len(command_line(path, ["x", "a" * (100 + most - len(line))])) == most
+    line = build_command_line(path, ["x", "a" * 100])
+    assert len(build_command_line(path, ["x", "a" * (100 + most - len(line))])) == most
     with pytest.raises(PlatformError, match=f"longer than {most:,} characters"):
-        command_line(path, ["x", "a" * (101 + most - len(line))])
+        build_command_line(path, ["x", "a" * (101 + most - len(line))])
 
 
 def test_a_command_is_found_with_its_ending_and_without_it(tmp_path: Path) -> None:
     for name in ("bw", "bw.CMD", "op.EXE"):  # npm leaves a script for Unix shells beside the batch file
         (tmp_path / name).touch()
     places = ["", f'"{tmp_path}"']
-    assert located("bw", {}, places) == str(tmp_path / "bw.CMD")
-    assert located("op.EXE", {}, places) == str(tmp_path / "op.EXE")
-    assert located("op", {"PATHEXT": ".EXE"}, places) == str(tmp_path / "op.EXE")
-    assert located("none", {}, places) is None
+    assert find_executable("bw", {}, places) == str(tmp_path / "bw.CMD")
+    assert find_executable("op.EXE", {}, places) == str(tmp_path / "op.EXE")
+    assert find_executable("op", {"PATHEXT": ".EXE"}, places) == str(tmp_path / "op.EXE")
+    assert find_executable("none", {}, places) is None

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.broker import containment
-from factorywager.broker.installs.installation import find_installation
+from factorywager.broker.installs.installation import find_install_target
 from factorywager.cli.output import Output
-from factorywager.cli.reader import read
+from factorywager.cli.reader import parse_options
 from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.running.commands.run import Options, run
@@ -19,7 +19,7 @@ from .projects import write_files
 
 
 def _run(*words: str) -> None:
-    options = read(Options, ["--sandbox", *words], "fw run")
+    options = parse_options(Options, ["--sandbox", *words], "fw run")
     run(Session("run", options, Output()), options)
 
 
@@ -50,7 +50,7 @@ def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.external
 def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setattr(containment, "_PLACES", str(tmp_path))
+    monkeypatch.setattr(containment, "_SYSTEM_PATH", str(tmp_path))
     with pytest.raises(PlatformError, match="--sandbox requires bubblewrap") as caught:
         _run("--", "true")
     assert "--contain" not in str(caught.value.hint)
@@ -76,7 +76,7 @@ def test_installs_outside_the_project_are_rejected(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ArgumentValueError, match="outside the project"):
-        find_installation(command.split(), {}, str(tmp_path), "/home/ada")
+        find_install_target(command.split(), {}, str(tmp_path), "/home/ada")
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_installs_outside_the_project_are_rejected(
 )
 def test_installs_into_the_project_pass(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    assert find_installation(command.split(), {}, str(tmp_path), "/home/ada").root == str(tmp_path)
+    assert find_install_target(command.split(), {}, str(tmp_path), "/home/ada").root == str(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -102,6 +102,6 @@ def test_installs_into_the_project_pass(command: str, tmp_path: Path, monkeypatc
 def test_only_a_workspaces_member_sees_it(above: dict[str, str], is_member: bool, tmp_path: Path) -> None:
     package = tmp_path / "apps/web"
     write_files(tmp_path, {**above, "apps/web/package.json": "{}", "apps/web/src/index.js": ""})
-    root = find_installation(["npm", "ci"], {}, str(package / "src"), "/home/ada").root
+    root = find_install_target(["npm", "ci"], {}, str(package / "src"), "/home/ada").root
     assert root == str(tmp_path if is_member else package)
-    assert find_installation(["npm", "ci"], {}, str(package), str(tmp_path)).root == str(package)
+    assert find_install_target(["npm", "ci"], {}, str(package), str(tmp_path)).root == str(package)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.broker.installs.differences import check_differences
-from factorywager.broker.installs.installation import find_installation
+from factorywager.broker.installs.installation import find_install_target
 from factorywager.errors import ArgumentValueError
 from harness.isolated import Isolated
 from harness.package_registry import Registry
@@ -169,7 +169,7 @@ def test_an_install_that_would_differ_is_rejected(
 ) -> None:
     write_files(tmp_path, {"lib/file": "", "shop/file": "", **files})
     monkeypatch.setenv("POETRY_CONFIG_DIR", str(tmp_path / "settings"))
-    installation = find_installation(command.split(), variables, str(tmp_path / "shop"), "/home/ada")
+    installation = find_install_target(command.split(), variables, str(tmp_path / "shop"), "/home/ada")
     try:
         warnings = check_differences(installation, [*map(str, tmp_path.rglob("package.json"))], variables)
     except ArgumentValueError:

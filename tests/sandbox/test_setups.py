@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.installs.installation import find_installation
+from factorywager.broker.installs.installation import find_install_target
 from factorywager.broker.installs.registries import Registries, StoredLogins
 from factorywager.errors import ArgumentValueError, PlatformError
 from harness.isolated import Isolated
@@ -89,8 +89,8 @@ def test_what_would_be_missing_outside_is_rejected(
     write_files(tmp_path, {"shop/file": "", "library/file": ""})
     monkeypatch.chdir(tmp_path / "shop")
     with pytest.raises(ArgumentValueError, match="outside the project"):
-        find_installation(command.split(), {}, str(tmp_path / "shop"), "/home/ada")
-    find_installation(["conda", "create", "-p", "./env"], {}, str(tmp_path / "shop"), "/home/ada")
+        find_install_target(command.split(), {}, str(tmp_path / "shop"), "/home/ada")
+    find_install_target(["conda", "create", "-p", "./env"], {}, str(tmp_path / "shop"), "/home/ada")
 
 
 @pytest.mark.long

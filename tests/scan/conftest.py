@@ -10,7 +10,7 @@ import pytest
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.scan.scan import Report, Scope, scan
+from factorywager.scan.scan import ScanReport, Scope, scan
 from factorywager.stores.memory import MemoryStore
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -38,10 +38,10 @@ def keep(operations: Operations) -> Callable[..., None]:
 
 
 @pytest.fixture
-def search(operations: Operations) -> Callable[..., Report]:
+def search(operations: Operations) -> Callable[..., ScanReport]:
     """``search(path, …)`` scans these paths; keywords go into the scope."""
 
-    def run(*paths: Path | str, **scope: object) -> Report:
+    def run(*paths: Path | str, **scope: object) -> ScanReport:
         return blocking.run(scan(operations, Scope([str(path) for path in paths], **scope)))
 
     return run

@@ -17,10 +17,10 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from factorywager.scan.scan import Report
-from factorywager.scan.unpacking import Bounds
+from factorywager.scan.scan import ScanReport
+from factorywager.scan.unpacking import UnpackLimits
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _TEXT = f"first\nsecond {_VALUE}\n".encode()
 
@@ -172,7 +172,7 @@ def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_
     header.type, header.size = tarfile.XHDTYPE, 1 << 40
     (tmp_path / "header").write_bytes(header.tobuf(tarfile.GNU_FORMAT) + bytes(2048))
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    report = search(tmp_path, bounds=Bounds(size=32 << 20, members=1000))
+    report = search(tmp_path, bounds=UnpackLimits(size=32 << 20, members=1000))
     told = {Path(each.path.partition("!")[0]).name: each.why for each in report.skipped}
     assert set(told) == {"large", "wide", "deep", "many", "header"}
     assert report.findings == []

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.statuses import FOUND
+from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.detection.tokens import TOKENS
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -36,7 +36,7 @@ def test_nothing_that_is_printed_holds_the_value(command: CommandLine) -> None:
     (command.directory / "f").write_text(f"x\n{_VALUE}\n")
     for option in ((), ("--json",), ("--sarif",)):
         done = command("scan", ".", *option)
-        assert done.status == FOUND
+        assert done.status == EXIT_FOUND
         assert _VALUE not in done.out.decode() + done.err
     table = command("scan", ".").out.decode()
     assert "./f:2" in table
@@ -85,7 +85,7 @@ def test_a_baseline_accepts_what_was_there_wherever_its_line_moves(command: Comm
     file.write_text(f"\n\n{_VALUE}")
     assert command("scan", "--baseline", "baseline.json", "f").status == 0
     (command.directory / "g").write_text(_VALUE)
-    assert command("scan", "--baseline", "baseline.json", "f", "g").status == FOUND
+    assert command("scan", "--baseline", "baseline.json", "f", "g").status == EXIT_FOUND
     for text in (
         "",
         "[]",
@@ -107,10 +107,10 @@ def test_a_baseline_accepts_what_was_there_wherever_its_line_moves(command: Comm
 def test_a_scan_leaves_the_store_as_it_was(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
     done = command("scan", ".", "--verbose")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert "valid for this run only" in done.err
     assert json.loads(command("scan", "--json", ".").out)["fingerprint_key"] is None
-    assert command("prove", ".").status == FOUND
+    assert command("prove", ".").status == EXIT_FOUND
     assert command("get", "fingerprint-key", "--service", "com.factorywager.scan").status == 3
     assert command("scan", "--write-baseline", "baseline", ".").status == 0
     assert "valid for this run only" not in command("scan", "f", "--verbose").err

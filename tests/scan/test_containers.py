@@ -15,10 +15,10 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _TEXT = f"first\n{_VALUE}\n".encode() + bytes(range(256)) * 20
 _MOST = 300 << 10  # KiB of memory
@@ -188,14 +188,14 @@ def test_a_bomb_takes_little_memory_and_is_reported(name: str, tmp_path: Path) -
 def test_a_small_bomb_gives_out_no_more_than_is_asked_for(
     keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from factorywager.scan.unpacking import Bounds
+    from factorywager.scan.unpacking import UnpackLimits
 
     keep(entry=_VALUE)
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_LZMA) as archive:
         archive.writestr("inner", bytes(64 << 20))
     (tmp_path / "file").write_bytes(packed.getvalue())
-    report = search(tmp_path / "file", bounds=Bounds(size=8 << 20))
+    report = search(tmp_path / "file", bounds=UnpackLimits(size=8 << 20))
     assert "bytes unpacked" in report.skipped[0].why
     assert report.bytes < 16 << 20
 
@@ -205,7 +205,7 @@ def test_a_zip_behind_a_large_program_is_unpacked(
 ) -> None:
     from factorywager.scan import scanner
 
-    monkeypatch.setattr(scanner, "_SIZE", 1 << 14)
+    monkeypatch.setattr(scanner, "_BUFFER_SIZE", 1 << 14)
     keep(entry=_VALUE)
     _zip(tmp_path / "file", before=b"#!/bin/sh\nexec unzip $0\n" + b"#" * (1 << 18))
     (finding,) = search(tmp_path / "file").findings

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import GENERAL, TOKENS
-from factorywager.scan.unknown import Detector
+from factorywager.scan.unknown import SecretDetector
 from harness.parts import require
 from harness.planted import credentials, logins, places
 from harness.planted.credentials import Credential
@@ -33,7 +33,7 @@ Found = Callable[[str], bool]
 @pytest.fixture(scope="module")
 def found() -> Found:
     """Whether anything is found in a text."""
-    detector = Detector()
+    detector = SecretDetector()
 
     def any_in(text: str) -> bool:
         data = f"first\n{text}\nlast\n".encode()
@@ -139,7 +139,7 @@ def test_a_private_key_needs_no_header(algorithm: str, found: Found, tmp_path: P
 
 @pytest.mark.long
 def test_the_standard_library_holds_no_secret() -> None:
-    detector = Detector()
+    detector = SecretDetector()
     top = Path(sysconfig.get_path("stdlib"))
     wrong, size = [], 0
     for directory, below, names in os.walk(top):
@@ -165,7 +165,7 @@ def test_the_standard_library_holds_no_secret() -> None:
 )
 def test_look_alikes_take_linear_time(piece: str) -> None:
     data = piece.encode() * (200_000 // len(piece))
-    detector = Detector()
+    detector = SecretDetector()
     began = time.process_time()
     detector.search(data, 0, len(data))
     assert time.process_time() - began < 8
@@ -178,7 +178,7 @@ def test_lines_of_settings_are_each_read_once() -> None:
     lines = [f"NAME_{at}_TOKEN={chance.randbytes(16).hex()}\n" for at in range(20_000)]
     data = "".join(lines).encode()
     began = time.process_time()
-    assert len(Detector().search(data, 0, len(data))) >= len(lines) * 0.99
+    assert len(SecretDetector().search(data, 0, len(data))) >= len(lines) * 0.99
     assert time.process_time() - began < 10
 
 

@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.dumps import of_redis
-from factorywager.scan.scan import Report
+from factorywager.scan.dumps import iter_redis_strings
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from harness.process import Process
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnopqrstuvwxyz"
 
 
@@ -66,4 +66,4 @@ def test_a_dump_of_redis_is_unpacked(keep: Callable[..., None], search: Search, 
 def test_data_of_any_kind_is_read_in_little_time() -> None:
     """Each byte could begin a string of megabytes."""
     begins = b"\xc3\x80\0\x8f\xff\xff\x80\0\xff\xff\xff" + (b"\x1f" + b"\x1f" * 32) * 5
-    assert list(of_redis(io.BytesIO(b"REDIS0011" + begins * 20_000))) == []
+    assert list(iter_redis_strings(io.BytesIO(b"REDIS0011" + begins * 20_000))) == []

@@ -19,8 +19,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.enclosed import BEGINNINGS, of_text
-from factorywager.scan.scan import Report
+from factorywager.scan.enclosed import EMBEDDED_MARKERS, iter_embedded_streams
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 from harness.web_server import WebServer
 
@@ -28,7 +28,7 @@ from .hooked_repository import VALUE, Repository
 
 pytestmark = pytest.mark.external
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _TEXT = json.dumps({"chart": {"name": "shop"}, "config": {"token": VALUE}, "manifest": "kind: Pod\n" * 50}).encode()
 
 
@@ -151,7 +151,7 @@ def test_it_is_searched_on_a_pipe(repository: Repository) -> None:
 
 def test_what_only_begins_like_packed_data_is_no_gap(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=VALUE)
-    (tmp_path / "file").write_bytes(b"".join(b"%s and more\n" % each for each in BEGINNINGS))
+    (tmp_path / "file").write_bytes(b"".join(b"%s and more\n" % each for each in EMBEDDED_MARKERS))
     report = search(tmp_path)
     assert (report.findings, report.skipped) == ([], [])
 
@@ -159,7 +159,7 @@ def test_what_only_begins_like_packed_data_is_no_gap(keep: Callable[..., None], 
 @pytest.mark.parametrize("before", range(16_370, 16_400, 3))
 def test_it_is_read_in_pieces(before: int) -> None:
     text = b"." * before + b64encode(_PACKED) + b"'; " + _PACKED.hex().encode() + b"'"
-    assert [stream.read() for _, stream in of_text(io.BytesIO(text))] == [_PACKED, _PACKED]
+    assert [stream.read() for _, stream in iter_embedded_streams(io.BytesIO(text))] == [_PACKED, _PACKED]
 
 
 def _patch(place: Path, before: bytes, after: bytes) -> bytes:
@@ -198,7 +198,7 @@ def test_a_delta_is_searched_and_named(keep: Callable[..., None], search: Search
 def test_patches_of_any_length_are_read_whole(tmp_path: Path) -> None:
     files = [b"\0" + random.randbytes(size) for size in (*range(30, 82), 40_000)]
     text = b"".join(_patch(tmp_path / str(number), b"", data) for number, data in enumerate(files))
-    read = [zlib.decompress(stream.read()) for _, stream in of_text(io.BytesIO(text))]
+    read = [zlib.decompress(stream.read()) for _, stream in iter_embedded_streams(io.BytesIO(text))]
     assert read == [hunk for data in files for hunk in (data, b"")]
 
 

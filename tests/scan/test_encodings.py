@@ -14,7 +14,7 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
-from factorywager.matching.forms import forms
+from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
 from factorywager.scan.searcher import Searcher
 from factorywager.scan.stored_values import StoredValue
@@ -35,7 +35,7 @@ def _kinds(value: str, *texts: str | bytes) -> list[set[str]]:
 
 @given(value=_TEXT, before=st.binary(max_size=5), behind=st.binary(max_size=5))
 def test_base64_of_anything_around_the_value_holds_one_of_its_forms(value: str, before: bytes, behind: bytes) -> None:
-    known = list(forms(value.encode()))
+    known = list(iter_forms(value.encode()))
     for encode in (base64.b64encode, base64.urlsafe_b64encode):
         whole = encode(before + value.encode() + behind)
         assert any(form.text in whole for form in known if form.kind.startswith("base64"))
@@ -144,7 +144,7 @@ def test_the_simplest_name_is_told_for_a_form_that_several_encoders_write() -> N
 
 
 def test_bytes_that_are_no_text_have_the_forms_that_need_none() -> None:
-    kinds = {form.kind for form in forms(b"\xff\xfe made up")}
+    kinds = {form.kind for form in iter_forms(b"\xff\xfe made up")}
     assert kinds == {"plain", "percent", "hex", "decimal", "base64", "base64url", "json", "css", "html", "shell"}
 
 

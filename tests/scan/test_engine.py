@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from factorywager.matching.anchors import anchors, heads
-from factorywager.matching.forms import forms
+from factorywager.matching.anchors import iter_anchors, iter_heads
+from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
 from factorywager.scan import searcher
 from factorywager.scan.searcher import Searcher
@@ -52,7 +52,7 @@ def make() -> Iterator[Callable[[], Searcher]]:
 
 def _data() -> Iterator[bytes]:
     for value in _VALUES:
-        for form in forms(value.encode()):
+        for form in iter_forms(value.encode()):
             for written in (form.text, form.text.upper(), form.text.lower()):
                 yield b"before " + written + b" behind"
     yield b""
@@ -63,9 +63,9 @@ def _data() -> Iterator[bytes]:
 @pytest.mark.long
 def test_it_finds_what_the_whole_search_finds(make: Callable[[], Searcher], monkeypatch: pytest.MonkeyPatch) -> None:
     whole = make()
-    monkeypatch.setattr(searcher, "_FEW", 0)
-    monkeypatch.setattr(searcher, "_LITTLE", 1 << 30)
-    monkeypatch.setattr(searcher, "_MOST_LITTLE", 1 << 30)
+    monkeypatch.setattr(searcher, "_EAGER_COMPILE_LIMIT", 0)
+    monkeypatch.setattr(searcher, "_FILTER_BYTES_PER_VALUE", 1 << 30)
+    monkeypatch.setattr(searcher, "_MAX_FILTER_BYTES", 1 << 30)
     sparing = make()
     found = 0
     for data in random.sample(list(_data()), 250):  # others in each run
@@ -83,10 +83,10 @@ def test_each_piece_holds_a_head(seed: int) -> None:
         value = bytes(chance.choices(_ALPHABETS[seed % len(_ALPHABETS)], k=chance.randrange(6, 60)))
         if len(value.strip()) < 6:
             continue
-        for form in forms(value):
-            found = list(heads(form))
+        for form in iter_forms(value):
+            found = list(iter_heads(form))
             assert found
-            for piece, _, _ in anchors(form):
+            for piece, _, _ in iter_anchors(form):
                 if piece.text:
                     assert any(head in piece.text.lower() for head in found)
                 else:
@@ -98,18 +98,18 @@ def test_little_data_makes_little_ready_and_much_data_everything(
     make: Callable[[], Searcher], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sizes: list[int] = []
-    original = searcher.compiled
+    original = searcher.compile_patterns
 
     def counted(expressions: Any, in_either_case: Any = None) -> Any:
         if len(expressions) > 1:  # the ends of lines are searched for on their own
             sizes.append(len(expressions))
         return original(expressions, in_either_case)
 
-    monkeypatch.setattr(searcher, "compiled", counted)
+    monkeypatch.setattr(searcher, "compile_patterns", counted)
     whole = make()
     (everything,) = sizes
-    monkeypatch.setattr(searcher, "_FEW", 0)
-    monkeypatch.setattr(searcher, "_LITTLE", 150)
+    monkeypatch.setattr(searcher, "_EAGER_COMPILE_LIMIT", 0)
+    monkeypatch.setattr(searcher, "_FILTER_BYTES_PER_VALUE", 150)
     sparing = make()
     text = b"x" * 400 + _VALUES[0].encode()
     assert sparing.search(text) == whole.search(text)

@@ -12,19 +12,19 @@ import pytest
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import Output
 from factorywager.cli.session import Session
-from factorywager.cli.statuses import FOUND, UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow, blocking
 from factorywager.ledger.fingerprints import Fingerprints
 from factorywager.model import Ref, Secret
-from factorywager.model.several import Several
+from factorywager.model.several import PartialValues
 from factorywager.operations import Operations
 from factorywager.scan import page, proof
-from factorywager.scan.commands.report import table_of
+from factorywager.scan.commands.report import build_findings_table
 from factorywager.scan.document import coverage, finding_document
 from factorywager.scan.finding import Findings, ScanTarget
-from factorywager.scan.scan import Report, Scope
+from factorywager.scan.scan import ScanReport, Scope
 from factorywager.scan.scanner import Scanner
 from factorywager.scan.searcher import Searcher
 from factorywager.scan.stored_values import TOO_SHORT, SkippedEntry, StoredValue
@@ -39,8 +39,8 @@ _SERVICE = "com.example.scan"
 class _Damaged(MemoryStore):
     """Cannot read the entries whose names begin with ``bad``."""
 
-    def get_many(self, service: str, names: Any, terms: Terms) -> Flow[Several[Secret]]:
-        found = Several.of((yield from super().get_many(service, names, terms)))
+    def get_many(self, service: str, names: Any, terms: Terms) -> Flow[PartialValues[Secret]]:
+        found = PartialValues.of((yield from super().get_many(service, names, terms)))
         for name in [name for name in dict(found) if name.startswith("bad")]:
             dict.pop(found, name).wipe()
             found.unreadable[name] = CorruptError("the value is damaged")
@@ -86,7 +86,7 @@ def test_an_entry_that_cannot_be_read_costs_only_itself(damaged: Operations, tmp
     ],
 )
 def test_a_value_that_occurs_everywhere_is_listed_and_not_searched_for(
-    name: str, value: str, keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path
+    name: str, value: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(**{name: value, "token": _VALUE})
     (tmp_path / "f").write_text(f"{value}\n" * 50 + _VALUE)
@@ -123,14 +123,14 @@ def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) 
         assert command("set", name, stdin=value.encode()).status == 0
     (command.directory / "f").write_text("warning 1234\n" * 1000)
     done = command("scan", "f")
-    assert done.status == UNSEARCHED
+    assert done.status == EXIT_UNSEARCHED
     assert done.err.endswith("but the scan is incomplete (searched 1 file; 2 secrets skipped, see --verbose).\n")
     assert "--only NAME" in done.err
     assert "com.factorywager.cli/log-level" in done.err
     assert "com.factorywager.cli/pin" in done.err
     assert "there are no secrets to search for" in done.err
     page = command("prove", "f")
-    assert page.status == UNSEARCHED
+    assert page.status == EXIT_UNSEARCHED
     assert page.out.decode().startswith("Inconclusive: there were no secrets to search for")
     assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.out.decode()
     made = json.loads(command("prove", "--json", "f").out)
@@ -149,7 +149,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
     rotate = ("rotate", "token", "--driver", "by-hand", "--leaked")
     assert command(*rotate, stdin=b"madeup_new_0123456789").status == 0
     found = command("scan", "f")
-    assert found.status == FOUND
+    assert found.status == EXIT_FOUND
     assert b"com.factorywager.cli/token (previous version)" in found.out
     assert "--leaked" not in found.err  # it has been replaced
     made = json.loads(command("prove", "--json", "f").out)
@@ -161,7 +161,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
         command("set", "token", stdin=f"madeup_later_0123456789_{number}".encode())
     for forgotten in (True, False, True):
         later = command("scan", "f")
-        assert later.status == (UNSEARCHED if forgotten else 0)
+        assert later.status == (EXIT_UNSEARCHED if forgotten else 0)
         assert ("the leaked value of com.factorywager.cli/token because it is no longer" in later.err) is forgotten
         assert json.loads(command("prove", "--json", "f").out)["clean"] is not forgotten
         assert ("leaked" in command("status").out.decode()) is forgotten
@@ -186,12 +186,12 @@ def test_values_that_entries_had_before_are_searched_for(command: CommandLine) -
     for value in (_VALUE, "madeup_new_0123456789"):
         command("set", "token", stdin=value.encode())
     for name in ("scan", "prove"):
-        assert command(name, ".").status == FOUND
+        assert command(name, ".").status == EXIT_FOUND
     assert command("revoke", "token", "--done").status == 0
     for name in ("scan", "prove"):
         assert command(name, ".").status == 0
         done = command(name, ".", "--earlier")
-        assert done.status == FOUND
+        assert done.status == EXIT_FOUND
         assert "fw revoke" not in done.out.decode() + done.err
     assert command("restore", "token", "1").status == 0
     assert b"token " in command("scan", ".").out  # it is valid again, whatever was told
@@ -203,7 +203,7 @@ def test_what_a_rotation_has_ended_is_not_searched_for(command: CommandLine) -> 
     assert command("rotate", "key", "--driver", "generated").status == 0
     assert command("scan", ".").status == 0
     assert command("rotate", "--undo").status == 0
-    assert command("scan", ".").status == FOUND
+    assert command("scan", ".").status == EXIT_FOUND
     command("set", "key", stdin=b"madeup_new_0123456789")
     assert b"key (previous version)" in command("scan", ".").out
 
@@ -220,10 +220,10 @@ def test_a_server_is_asked_for_earlier_values_if_the_user_wants_it(tmp_path: Pat
         for value in values:
             blocking.run(operations.set(Ref(_SERVICE, name), Secret(value)))
     (tmp_path / "f").write_text(_VALUE)
-    made = blocking.run(proof.review(operations, Scope([str(tmp_path)]), "1"))
+    made = blocking.run(proof.build_unsealed_report(operations, Scope([str(tmp_path)]), "1"))
     assert (made["scan"]["earlier"], made["complete"]) == (1, False)
     assert page.verdict(made).endswith("skipped: previous versions of 1 secret")
-    made = blocking.run(proof.review(operations, Scope([str(tmp_path)], earlier=True), "1"))
+    made = blocking.run(proof.build_unsealed_report(operations, Scope([str(tmp_path)], earlier=True), "1"))
     assert [each["replaced"] for each in made["scan"]["found"]] == [True]
 
 
@@ -243,8 +243,8 @@ def test_a_member_of_a_value_is_named_with_its_entry(tmp_path: Path) -> None:
         {"service": _SERVICE, "name": "database", "member": "password"},
         {"service": _SERVICE, "name": "database"},
     ]
-    report = Report([], [], [short], 1, {"file": 1}, 1, 0.0, 0, True, None, [], [], [], [])
-    table = table_of(Session("scan", CommonOptions(), Output()), report._replace(findings=[found]))
+    report = ScanReport([], [], [short], 1, {"file": 1}, 1, 0.0, 0, True, None, [], [], [], [])
+    table = build_findings_table(Session("scan", CommonOptions(), Output()), report._replace(findings=[found]))
     assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table.rows[0]
     assert not report.is_clean
     assert coverage(report)["left_out"] == [

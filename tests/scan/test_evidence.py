@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from factorywager import __version__
-from factorywager.cli.output import shown
-from factorywager.cli.statuses import FOUND
+from factorywager.cli.output import escape_text
+from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, UnavailableError
 from factorywager.flow import blocking
 from factorywager.ledger import signing
@@ -121,7 +121,7 @@ def test_a_third_party_needs_the_public_key_and_no_store(
 ) -> None:
     _key(command)
     done = command("prove", "work", *form)
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     (command.directory / "report").write_bytes(done.out)
     assert command("prove", "--verify", "report").status == 0
     elsewhere = {
@@ -236,11 +236,11 @@ def reports(operations: Operations, keep: Callable[..., None], tmp_path: Path) -
     (tmp_path / "é").write_text(_VALUE)
     scope = Scope([str(tmp_path)], places=frozenset())
     made = blocking.run(proof.prove(operations, scope, "1"))
-    text = blocking.run(sealing.signed_text(operations, "No plaintext copies found - é\nand nothing else"))
+    text = blocking.run(sealing.sign_text(operations, "No plaintext copies found - é\nand nothing else"))
     assert text is not None
     return {
         "json": json.dumps(made, indent=2).encode() + b"\n",
-        "html": blocking.run(sealing.sealed_page(operations, made, shown)).encode() + b"\n",
+        "html": blocking.run(sealing.seal_page(operations, made, escape_text)).encode() + b"\n",
         "text": text.encode() + b"\n",
     }
 
@@ -256,7 +256,7 @@ def test_no_byte_can_be_another(form: str, reports: dict[str, bytes], operations
 
     def accepts(changed: bytes) -> list[str]:
         try:
-            sealed = sealing.parsed(changed, "report")
+            sealed = sealing.parse_report(changed, "report")
         except (CorruptError, UnavailableError):  # another digit makes it one of a later version
             return []
         by = []
@@ -298,4 +298,4 @@ def test_json_that_was_written_anew_is_refused(reports: dict[str, bytes], operat
         reports["json"].decode().replace("\\u00e9", "\\u00E9"),
     ):
         with pytest.raises(CorruptError, match="was reformatted"):
-            sealing.parsed(anew.encode(), "report")
+            sealing.parse_report(anew.encode(), "report")

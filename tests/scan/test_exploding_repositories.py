@@ -13,13 +13,13 @@ from pathlib import Path
 import pytest
 
 from factorywager.scan import repository
-from factorywager.scan.files import Limits
-from factorywager.scan.scan import Report
+from factorywager.scan.files import FileLimits
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 
 pytestmark = pytest.mark.external
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _MOST = 300 << 10  # KiB of memory of this program; git has its own bound
 
@@ -131,7 +131,7 @@ def test_objects_too_large_together_are_refused_largest_first(
 ) -> None:
     keep(entry=_VALUE)
     _add(made, _pack(2, 8))
-    monkeypatch.setattr(repository, "_MOST_OF_GIT", 1 << 20)
+    monkeypatch.setattr(repository, "_BASE_SIZE_LIMIT", 1 << 20)
     monkeypatch.setattr(repository, "_RATIO", 1)
     report = search(made)
     assert len(report.findings) == 5
@@ -153,7 +153,7 @@ def test_damage_hides_nothing_whatever_the_dates(
     path = made / ".git/objects" / tree[:2] / tree[2:]
     path.chmod(0o600)
     path.write_bytes(b"damage")
-    report = search(made, limits=Limits(since=since))
+    report = search(made, limits=FileLimits(since=since))
     assert len(report.findings) >= 5
     assert {tree in each.path for each in report.skipped} >= {True}
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.exposure import exposed
+from factorywager.scan.exposure import add_exposure
 from factorywager.scan.finding import Finding, ScanTarget
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -29,7 +29,7 @@ def test_a_file_is_as_open_as_each_folder_above_it(folder: int, file: int, expos
         (place / "below").chmod(0o755)
         place.chmod(folder)
         for path in (f"{place}/below/f", f"{place}/below/f!member"):
-            assert exposed([_found("file", path)])[0].exposure == exposure
+            assert add_exposure([_found("file", path)])[0].exposure == exposure
     finally:
         (place / "below" / "f").unlink()
         (place / "below").rmdir()
@@ -38,7 +38,7 @@ def test_a_file_is_as_open_as_each_folder_above_it(folder: int, file: int, expos
 
 def test_what_a_program_was_started_with_is_seen_by_all() -> None:
     """proc(5): not what it has in its environment."""
-    found = exposed(
+    found = add_exposure(
         [_found("process", "/proc/7/cmdline"), _found("process", "/proc/7/environ"), _found("journal", "x")]
     )
     assert [each.exposure for each in found] == ["users", "own", None]

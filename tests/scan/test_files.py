@@ -11,16 +11,16 @@ from pathlib import Path
 import pytest
 
 from factorywager.scan import scanner
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 
 _VALUE = 'made up: S3cr3t/+ "ä" $x'
 _TOKEN = "madeup_0123456789abcdefghijklmnop"
 _KEY = "-----BEGIN KEY-----\n" + "\n".join(base64.b64encode(bytes([n] * 48)).decode() for n in range(20)) + "\n"
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 
 
-def _where(report: Report) -> list[tuple[str, int | None, str]]:
+def _where(report: ScanReport) -> list[tuple[str, int | None, str]]:
     return [(Path(each.target.path).name, each.line, each.kind) for each in report.findings]
 
 
@@ -102,7 +102,7 @@ def test_passwords_in_urls_and_in_headers_are_called_so(
 def test_what_lies_across_two_fillings_of_the_buffer_is_found_once(
     spill: int, keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(scanner, "_SIZE", 4096)
+    monkeypatch.setattr(scanner, "_BUFFER_SIZE", 4096)
     keep(entry=_VALUE, key=_KEY)
     with (tmp_path / "large").open("wb") as file:
         for number in range(12):

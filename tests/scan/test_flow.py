@@ -15,7 +15,7 @@ from factorywager.flow import asynchronous, blocking
 from factorywager.flow.progress import Progress
 from factorywager.model.locked import LockedBuffer
 from factorywager.operations import Operations
-from factorywager.scan.scan import Report, Scope, scan
+from factorywager.scan.scan import ScanReport, Scope, scan
 
 _VALUE = "madeup_0123456789abcdefghijklmnop_and_more_than_an_anchor"
 
@@ -50,7 +50,7 @@ def _scope(tree: Path) -> Scope:
     return Scope([str(tree)], places=frozenset({"git"}))
 
 
-def _without_times(report: Report) -> Report:
+def _without_times(report: ScanReport) -> ScanReport:
     findings = [each._replace(fingerprint="", id="") for each in report.findings]  # under a key of each run
     return report._replace(seconds=0, findings=findings)
 
@@ -76,7 +76,7 @@ def test_the_loop_turns_while_git_keeps_the_scan_waiting(
     git(f"read word < {go_on}; exit 1")
     seen: list[Progress] = []
 
-    async def main() -> Report:
+    async def main() -> ScanReport:
         waiting = asyncio.Event()
 
         def on_progress(progress: Progress) -> None:

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.scan.installed_files import _digest, _read
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 
 _EXAMPLE = "db_password = 'k3Hs9-dfJq2Lx0'\n"
 

@@ -16,7 +16,7 @@ from factorywager.ledger import keys, signing
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.scan import baseline, proof, sealing
-from factorywager.scan.scan import Report, Scope, scan, scan_to_accept
+from factorywager.scan.scan import ScanReport, Scope, scan, scan_for_baseline
 from factorywager.stores.memory import MemoryStore
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"
@@ -39,7 +39,9 @@ def _has_key(operations: Operations) -> bool:
     return blocking.run(operations.exists(keys.KEY))
 
 
-@pytest.mark.parametrize("service", [scan, lambda *args: proof.review(*args, "1")], ids=["scan", "review"])
+@pytest.mark.parametrize(
+    "service", [scan, lambda *args: proof.build_unsealed_report(*args, "1")], ids=["scan", "review"]
+)
 def test_a_command_that_reads_writes_nothing(
     service: Callable[..., Flow[Any]], operations: Operations, run: Callable[..., Any]
 ) -> None:
@@ -60,7 +62,7 @@ def test_within_one_run_equal_values_have_equal_fingerprints(run: Callable[..., 
     assert first.id != second.id
 
 
-@pytest.mark.parametrize("maker", [scan_to_accept, lambda *args: proof.prove(*args, "1")], ids=["accept", "prove"])
+@pytest.mark.parametrize("maker", [scan_for_baseline, lambda *args: proof.prove(*args, "1")], ids=["accept", "prove"])
 def test_a_writing_command_makes_the_key_that_later_scans_use(
     maker: Callable[..., Flow[Any]], operations: Operations, run: Callable[..., Any]
 ) -> None:
@@ -74,18 +76,18 @@ def test_a_writing_command_makes_the_key_that_later_scans_use(
     assert run(scan).key_id not in (None, one.key_id)
 
 
-def _written(path: Path, report: Report) -> baseline.Baseline:
+def _written(path: Path, report: ScanReport) -> baseline.Baseline:
     blocking.run(baseline.write(str(path), report))
     return blocking.run(baseline.read(str(path)))
 
 
 def test_a_baseline_accepts_what_was_found(run: Callable[..., Any], tmp_path: Path) -> None:
-    known = _written(tmp_path / "baseline", run(scan_to_accept))
+    known = _written(tmp_path / "baseline", run(scan_for_baseline))
     report = run(scan, baseline=known)
     assert (report.findings, report.accepted) == ([], 1)
     text = (tmp_path / "baseline").read_text()
     assert _VALUE not in text
-    _written(tmp_path / "baseline", run(scan_to_accept))
+    _written(tmp_path / "baseline", run(scan_for_baseline))
     assert (tmp_path / "baseline").read_text() == text
 
 
@@ -97,7 +99,7 @@ def test_a_report_without_a_key_holds_until_the_entry_changes(
     assert run(scan, baseline=known).accepted == 1
     assert not _has_key(operations)
 
-    run(scan_to_accept)  # makes the key
+    run(scan_for_baseline)  # makes the key
     report = run(scan, baseline=known)
     assert (report.findings, report.accepted) == ([], 1)
 
@@ -115,10 +117,10 @@ def test_a_report_of_one_run_is_refused_as_a_baseline_at_once(run: Callable[...,
 
 def test_a_baseline_of_another_store_is_refused(run: Callable[..., Any], tmp_path: Path) -> None:
     elsewhere = Operations(MemoryStore())
-    known = _written(tmp_path / "baseline", blocking.run(scan_to_accept(elsewhere, Scope([str(tmp_path)]))))
+    known = _written(tmp_path / "baseline", blocking.run(scan_for_baseline(elsewhere, Scope([str(tmp_path)]))))
     with pytest.raises(ArgumentValueError, match="a different store"):
         run(scan, baseline=known)
-    run(scan_to_accept)
+    run(scan_for_baseline)
     with pytest.raises(ArgumentValueError, match="a different store"):
         run(scan, baseline=known)
 
@@ -128,7 +130,7 @@ def test_a_baseline_accepts_a_value_that_an_archive_holds_as_it_is(run: Callable
     (tmp_path / "tree" / "f").unlink()
     with ZipFile(tmp_path / "tree" / "packed", "w") as archive:
         archive.writestr("member", _VALUE)
-    known = _written(tmp_path / "baseline", run(scan_to_accept))
+    known = _written(tmp_path / "baseline", run(scan_for_baseline))
     assert run(scan, baseline=known).findings == []
 
 
@@ -136,14 +138,14 @@ def test_what_a_later_version_made_is_refused_with_advice(
     operations: Operations, run: Callable[..., Any], tmp_path: Path
 ) -> None:
     path = tmp_path / "baseline"
-    _written(path, run(scan_to_accept))
+    _written(path, run(scan_for_baseline))
     path.write_text(path.read_text().replace('"format": 2', '"format": 3'))
     report = json.dumps({**run(lambda *args: proof.prove(*args, "1")), "format": 4})
     with pytest.raises(UnavailableError, match="baseline: written by a newer version of factorywager") as caught:
         blocking.run(baseline.read(str(path)))
     assert caught.value.hint == "upgrade factorywager"
     with pytest.raises(UnavailableError, match="report: written by a newer version of factorywager"):
-        sealing.parsed(report.encode(), "report")
+        sealing.parse_report(report.encode(), "report")
     for key in (keys.KEY, signing.KEY):
         blocking.run(operations.internally("a test").set(key, Secret("2:" + "0" * 64)))
     for obtain in (keys.find, keys.obtain, signing.find, signing.obtain):
@@ -152,7 +154,7 @@ def test_what_a_later_version_made_is_refused_with_advice(
 
 
 def _sealed(made: dict[str, Any]) -> sealing.SealedReport:
-    return sealing.parsed(json.dumps(made, indent=2).encode(), "report")
+    return sealing.parse_report(json.dumps(made, indent=2).encode(), "report")
 
 
 def test_a_seal_cannot_be_checked_without_the_key_and_checking_makes_none(
@@ -164,13 +166,13 @@ def test_a_seal_cannot_be_checked_without_the_key_and_checking_makes_none(
     with pytest.raises(AuthenticationError, match="never sealed"):
         blocking.run(sealing.verify(elsewhere, _sealed(made)))
     assert not _has_key(elsewhere)
-    assert "seal" not in run(lambda *args: proof.review(*args, "1"))
+    assert "seal" not in run(lambda *args: proof.build_unsealed_report(*args, "1"))
 
 
 def test_the_keys_of_the_program_are_not_searched_for(
     operations: Operations, run: Callable[..., Any], tmp_path: Path
 ) -> None:
-    run(scan_to_accept)
+    run(scan_for_baseline)
     with blocking.run(operations.require(keys.KEY)).lease() as key:
         (tmp_path / "tree" / "key").write_bytes(bytes(key))
     report = run(scan)

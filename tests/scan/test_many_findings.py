@@ -16,9 +16,9 @@ from factorywager.detection import assignments
 from factorywager.model import Ref, Secret
 from factorywager.scan import searcher as searching
 from factorywager.scan.copies import Hit
-from factorywager.scan.finding import Finding, Location
+from factorywager.scan.finding import Finding, HitLocation
 from factorywager.scan.locator import Window
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from factorywager.scan.scanner import Scanner
 from factorywager.scan.searcher import Searcher
 from factorywager.scan.stored_values import StoredValue
@@ -46,7 +46,7 @@ def _log() -> str:
     return "".join(f"GET /?token={_VALUE}&page={page}\n" for page in range(_HITS))
 
 
-def _holds(report: Report, counted: list[int], size: int) -> None:
+def _holds(report: ScanReport, counted: list[int], size: int) -> None:
     (*listed, last) = report.findings
     assert len(listed) + 1 + last.more == _HITS
     assert [each.line for each in listed[:3]] == [1, 2, 3]
@@ -54,7 +54,7 @@ def _holds(report: Report, counted: list[int], size: int) -> None:
 
 
 def test_lines_of_a_file_are_counted_once(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, counted: list[int]
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, counted: list[int]
 ) -> None:
     keep(entry=_VALUE)
     (tmp_path / "access").write_text(_log())
@@ -62,12 +62,12 @@ def test_lines_of_a_file_are_counted_once(
 
 
 def test_what_is_not_listed_is_only_counted(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made: list[Finding] = []
     original = Scanner._finding
 
-    def noted(self: Scanner, hit: Hit, location: Location) -> Finding:
+    def noted(self: Scanner, hit: Hit, location: HitLocation) -> Finding:
         made.append(original(self, hit, location))
         return made[-1]
 
@@ -96,8 +96,8 @@ def test_copies_that_are_written_alike_are_compared_with_the_first(
     """100,000 in an access log took 2.8 times the processor time of the same log without them."""
     value = "p@ss~w*rd!&0xyz"
     compared = []
-    whole = searching.whole
-    monkeypatch.setattr(searching, "whole", lambda *of: compared.append(of) or whole(*of))
+    whole = searching.match_form
+    monkeypatch.setattr(searching, "match_form", lambda *of: compared.append(of) or whole(*of))
     searcher = Searcher([StoredValue((Ref("com.example.log", "entry"),), Secret(value))])
     text = "".join(f"{at} {written(value)} {at}\n" for at in range(_HITS)).encode()
     every = searcher.search(text)
@@ -119,7 +119,7 @@ def test_what_is_around_a_copy_still_decides_what_it_is_called() -> None:
 
 @pytest.mark.external
 def test_lines_of_an_object_in_git_are_counted_once(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, counted: list[int]
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, counted: list[int]
 ) -> None:
     require("git")
     keep(entry=_VALUE)
@@ -153,7 +153,7 @@ class _Spied:
 
 @pytest.mark.long
 def test_what_looks_like_a_secret_is_searched_once_however_much_there_is(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
     spied = _Spied(assignments._ASSIGNED)

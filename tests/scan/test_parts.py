@@ -11,15 +11,15 @@ from pathlib import Path
 import pytest
 
 from factorywager.scan.baseline import Baseline
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 
 
-def _found(report: Report) -> list[tuple[str, str, tuple[str, ...]]]:
+def _found(report: ScanReport) -> list[tuple[str, str, tuple[str, ...]]]:
     return [(Path(each.target.path).name, each.kind, each.members) for each in report.findings]
 
 
-def test_a_member_of_a_document(keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path) -> None:
+def test_a_member_of_a_document(keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path) -> None:
     document = {"username": "app", "password": "Vx8Rm2Kq9TzL", "host": "db.example.com"}
     keep(database=json.dumps(document))
     (tmp_path / "a.env").write_text("DB_PASSWORD=Vx8Rm2Kq9TzL\nDB_HOST=db.example.com\n")
@@ -33,7 +33,7 @@ def test_a_member_of_a_document(keep: Callable[..., None], search: Callable[...,
 
 
 def test_white_space_at_the_ends_of_a_value(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(token="Kq9vT2xLw8Zr\n\n")
     (tmp_path / "a.json").write_text('{"t":"Kq9vT2xLw8Zr"}')
@@ -43,7 +43,7 @@ def test_white_space_at_the_ends_of_a_value(
 @pytest.mark.external
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
 def test_a_private_key_in_other_forms(
-    algorithm: str, keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path
+    algorithm: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     require("openssl")
 
@@ -69,7 +69,7 @@ def test_a_private_key_in_other_forms(
 
 
 def test_a_member_that_is_accepted_accepts_no_other_one(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(database=json.dumps({"password": "Vx8Rm2Kq9TzL", "token": "Kq9vT2xLw8Zr"}))
     (tmp_path / "f").write_text("Vx8Rm2Kq9TzL")

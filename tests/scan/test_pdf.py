@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _CODES = {letter: code for code, letter in enumerate(sorted(set(_VALUE)), 3)}
 _GLYPHS = "".join(f"{_CODES[letter]:04x}" for letter in _VALUE)

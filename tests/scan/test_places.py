@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.scan.places import known_places
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -117,7 +117,7 @@ def test_only_recycle_bins_that_can_be_opened_are_searched(tmp_path: Path, monke
 
 @pytest.mark.parametrize("has_journal_files", [False, True])
 def test_a_missing_journalctl_is_a_gap_only_if_there_is_a_journal(
-    has_journal_files: bool, search: Callable[..., Report], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    has_journal_files: bool, search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr("factorywager.scan.live._JOURNALS", [tmp_path if has_journal_files else tmp_path / "none"])
@@ -168,13 +168,13 @@ def test_a_baseline_of_a_repository_holds_in_every_clone(command: CommandLine, t
 
 
 @pytest.mark.parametrize("typed", ["/proc", "/proc/", "//proc", "/proc/../proc", "/sys/kernel", "/proc/self/environ"])
-def test_what_the_kernel_makes_up_is_not_walked(typed: str, search: Callable[..., Report]) -> None:
+def test_what_the_kernel_makes_up_is_not_walked(typed: str, search: Callable[..., ScanReport]) -> None:
     report = search(typed)
     assert [each.why for each in report.unsearched] == ["a virtual file system"]
 
 
 def test_the_root_directory_is_walked_without_what_the_kernel_makes_up(
-    search: Callable[..., Report], monkeypatch: pytest.MonkeyPatch
+    search: Callable[..., ScanReport], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     others = [f"/{name}/" for name in os.listdir("/") if name not in ("proc", "sys", "dev")]
     monkeypatch.chdir("/")

@@ -1,4 +1,4 @@
-"""`secrets_in` finds what `Detector` does with the engine: in made-up text, and in real files."""
+"""`find_possible_secrets` finds what `SecretDetector` does with the engine: in made-up text, and in real files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import TOKENS
-from factorywager.scan.unknown import Detector, secrets_in
+from factorywager.scan.unknown import SecretDetector, find_possible_secrets
 from harness.planted.credentials import bare, drawn, passwords
 from harness.planted.harmless import harmless
 from harness.planted.logins import LOGINS
@@ -47,12 +47,12 @@ _BETWEEN = [
 
 
 @pytest.fixture(scope="module")
-def detector() -> Detector:
-    return Detector()
+def detector() -> SecretDetector:
+    return SecretDetector()
 
 
-def _differ(detector: Detector, data: bytes) -> bool:
-    return set(detector.search(data, 0, len(data))) != set(secrets_in(data))
+def _differ(detector: SecretDetector, data: bytes) -> bool:
+    return set(detector.search(data, 0, len(data))) != set(find_possible_secrets(data))
 
 
 def _pieces() -> list[Callable[[], str]]:
@@ -70,7 +70,7 @@ def _pieces() -> list[Callable[[], str]]:
 
 
 @pytest.mark.parametrize("times", [20, pytest.param(5000, marks=pytest.mark.long)])
-def test_both_ways_find_the_same_in_made_up_text(times: int, detector: Detector) -> None:
+def test_both_ways_find_the_same_in_made_up_text(times: int, detector: SecretDetector) -> None:
     pieces = _pieces()
     for _ in range(min(times, often(times))):
         parts = [random.choice(pieces)()[: random.choice((10, 50, 3000))] for _ in range(random.randrange(60))]
@@ -81,7 +81,7 @@ def test_both_ways_find_the_same_in_made_up_text(times: int, detector: Detector)
 
 
 @pytest.mark.parametrize("times", [5, pytest.param(300, marks=pytest.mark.long)])
-def test_both_ways_find_the_same_in_real_files(times: int, detector: Detector) -> None:
+def test_both_ways_find_the_same_in_real_files(times: int, detector: SecretDetector) -> None:
     """Some of Python's own tests hold keys."""
     top = Path(sysconfig.get_path("stdlib"))
     files = [path for path in (*top.glob("*.py"), *top.glob("test/**/*.p[ye]*")) if path.suffix in (".py", ".pem")]

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.private_keys import list_keys
-from factorywager.scan.unknown import secrets_in
+from factorywager.scan.unknown import find_possible_secrets
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.external
@@ -48,7 +48,7 @@ def test_a_line_of_a_key_is_not_reported_as_a_token(newline: bytes, tmp_path: Pa
     token = b"EAAA" + b"Qm7xT2vKp9Lr4Zs8Wd3Nf6Hj1Bc5Yg0Ue2Ia7Oq"
     *lines, footer = _generate_key(tmp_path / "key").splitlines()
     inside, after = (
-        [hit.kind for hit in secrets_in(newline.join([*lines[:3], *rest]))]
+        [hit.kind for hit in find_possible_secrets(newline.join([*lines[:3], *rest]))]
         for rest in ([token, footer], [footer, token])
     )
     assert inside == ["private key"]

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.statuses import FOUND, UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -30,7 +30,7 @@ def command(command: CommandLine, tmp_path: Path) -> CommandLine:
 def test_a_report_verifies_until_a_byte_of_it_is_changed(form: str, command: CommandLine) -> None:
     (command.directory / "work" / "<!--<script>").write_text(_VALUE)
     done = command("prove", "work", form)
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert _VALUE not in done.out.decode() + done.err
     report = command.directory / "report"
     report.write_bytes(done.out)
@@ -197,7 +197,7 @@ def test_what_was_left_out_stands_beside_the_result_in_every_form(gap: str, comm
     leave_out(command)
     sentence = f"; skipped: {told}"
     done = command("scan", "work")
-    assert done.status == (UNSEARCHED if is_open else 0)
+    assert done.status == (EXIT_UNSEARCHED if is_open else 0)
     assert re.search(r"(?m)^No plaintext copies .*; 1 (secret|path) (skipped|excluded), see --verbose\)\.$", done.err)
     assert ("but the scan is incomplete" in done.err) is is_open
     assert told.partition("(")[2].rstrip(")") in command("scan", "work", "--verbose").err
@@ -223,6 +223,6 @@ def test_a_value_in_the_name_of_a_folder_is_nowhere_in_the_report(form: str | No
     folder.mkdir()
     (folder / "f").write_text(value)
     done = command("prove", str(folder), "--exclude", f"{value}.txt", *([form] if form else []))
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert "a-***" in done.out.decode()
     assert value not in done.out.decode() + done.err

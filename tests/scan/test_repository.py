@@ -13,14 +13,14 @@ import pytest
 
 from factorywager.errors import CorruptError, PlatformError
 from factorywager.scan import scanner
-from factorywager.scan.git_objects import Batch
+from factorywager.scan.git_objects import CatFileParser
 from factorywager.scan.locator import Window
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from harness.parts import require
 
 pytestmark = pytest.mark.external
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 
 
@@ -57,7 +57,7 @@ def _commit_and_remove(path: Path) -> str:
     return commit
 
 
-def _in_git(report: Report) -> set[tuple[str, int | None, tuple[str, ...]]]:
+def _in_git(report: ScanReport) -> set[tuple[str, int | None, tuple[str, ...]]]:
     found = [each for each in report.findings if each.target.place == "git"]
     return {(each.target.path.partition(".git:")[2], each.line, each.commits) for each in found}
 
@@ -118,7 +118,7 @@ def test_a_bare_repository_is_one(repository: Path, keep: Callable[..., None], s
     assert [each.commits for each in search(tmp_path / "bare").findings] == [(first,)]
 
 
-def _in_history(report: Report, gits: str) -> list[tuple[str, tuple[str, ...]]]:
+def _in_history(report: ScanReport, gits: str) -> list[tuple[str, tuple[str, ...]]]:
     """Path and commits of what was found in one repository."""
     paths = [(each.target.path, each.commits) for each in report.findings if each.target.place == "git"]
     return [(path.removeprefix(f"{gits}:"), commits) for path, commits in paths if path.startswith(f"{gits}:")]
@@ -184,7 +184,7 @@ def test_a_git_file_that_leads_nowhere_is_told(text: str, search: Search, tmp_pa
 def test_blobs_larger_than_the_buffer_keep_their_lines(
     size: int, repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(scanner, "_SIZE", 4096)
+    monkeypatch.setattr(scanner, "_BUFFER_SIZE", 4096)
     keep(entry=_VALUE)
     for number in range(8):
         (repository / f"f{number}").write_text("line\n" * (size // 5 + number) + f"{_VALUE}\n" + "line\n" * number)
@@ -197,7 +197,7 @@ def test_blobs_larger_than_the_buffer_keep_their_lines(
 def test_a_moment_leaves_out_older_commits(
     repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from factorywager.scan.files import Limits
+    from factorywager.scan.files import FileLimits
 
     keep(entry=_VALUE)
     monkeypatch.setenv("GIT_COMMITTER_DATE", "2020-01-01T00:00:00Z")
@@ -205,7 +205,7 @@ def test_a_moment_leaves_out_older_commits(
     _commit(repository, "old", "nothing")
     monkeypatch.setenv("GIT_COMMITTER_DATE", "2024-01-01T00:00:00Z")
     new = _commit(repository, "new", f"new {_VALUE}")
-    since_2022 = Limits(since=1_640_995_200)
+    since_2022 = FileLimits(since=1_640_995_200)
     assert _in_git(search(repository, limits=since_2022)) == {("new", 1, (new,))}
 
 
@@ -253,7 +253,7 @@ def test_output_of_git_is_read_in_any_pieces() -> None:
     output = _printed(*bodies[:2]) + missing + _printed(*bodies[2:])
     begins = [output.index(b" blob %d\n" % size) + len(b" blob %d\n" % size) for size in sizes]
     for step in (1, 7, 64, 5000):
-        batch = Batch(_MARK)
+        batch = CatFileParser(_MARK)
         for end in range(step, len(output) + step, step):
             batch.read(_window(output, filled=min(end, len(output))))
         assert batch.count == 5
@@ -271,7 +271,7 @@ def test_an_object_whose_header_is_forgotten_is_still_known() -> None:
     output = _printed(b"x" * 30, b"y" * 300)
     header, body = output.rindex(_MARK.encode()), output.index(b"y")
     for size in range(len(output) - 10):
-        batch = Batch(_MARK)
+        batch = CatFileParser(_MARK)
         batch.read(_window(output))
         going_on = batch.forget(_window(output), size)
         assert (going_on is not None and going_on.begin == body) == (size > header)
@@ -286,13 +286,13 @@ def test_an_object_whose_header_is_forgotten_is_still_known() -> None:
 @pytest.mark.parametrize("text", [b"fatal: something else\n", b"x" * 200])
 def test_output_of_something_else_is_refused(text: bytes) -> None:
     with pytest.raises(CorruptError):
-        Batch(_MARK).read(_window(text))
+        CatFileParser(_MARK).read(_window(text))
 
 
 def test_a_header_that_is_cut_off_is_refused() -> None:
     text = _printed(b"x")[:50]
     with pytest.raises(CorruptError):
-        Batch(_MARK).at(_window(text), 48, 50)
+        CatFileParser(_MARK).at(_window(text), 48, 50)
 
 
 def test_what_goes_from_one_object_into_the_next_is_not_found(
@@ -322,7 +322,7 @@ def test_staged_changes_and_nothing_else(
 
 
 def test_a_partial_clone_runs_no_program_of_its_remote(
-    keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Git before 2.44 fetches what is missing with the program that the repository's settings name."""
     keep(entry="madeup_0123456789abcdefghijklmnop")
@@ -394,7 +394,7 @@ def test_an_archive_across_two_fillings_of_the_buffer_is_unpacked(
     keep: Callable[..., None], search: Search, repository: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
-    monkeypatch.setattr(scanner, "_SIZE", 1 << 12)
+    monkeypatch.setattr(scanner, "_BUFFER_SIZE", 1 << 12)
     for number in range(20):
         (repository / f"f{number}").write_text(f"{number}" * 700)
     _tar(repository, "packed")

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.statuses import FOUND, UNSEARCHED
-from factorywager.scan.files import Limits
-from factorywager.scan.finding import Excluded
-from factorywager.scan.scan import Report
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.scan.files import FileLimits
+from factorywager.scan.finding import ExclusionCount
+from factorywager.scan.scan import ScanReport
 from harness.command_line import CommandLine
 from harness.reference import problems
 
@@ -38,7 +38,7 @@ def tree(tmp_path: Path) -> Path:
 
 def test_a_dependency_cannot_hide_what_it_holds_from_a_proof(command: CommandLine, tree: Path) -> None:
     done = command("prove", "--json", str(tree))
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert [each["path"] for each in json.loads(done.out)["scan"]["found"]] == [f"{tree}/vendor/dep/f"]
     done = command("prove", "--json", "--fwignore", str(tree))
     made = json.loads(done.out)
@@ -78,7 +78,7 @@ def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: P
     for options in (["--exclude", "*"], ["--since", "1h", "--exclude", "vendor"]):
         os.utime(tree / "fine", (0, 0))
         done = command("prove", str(tree), *options)
-        assert done.status == UNSEARCHED
+        assert done.status == EXIT_UNSEARCHED
         assert done.out.decode().startswith("Inconclusive: everything was excluded")
 
 
@@ -90,10 +90,10 @@ def test_a_moment_in_the_future_is_an_error_of_usage(command: CommandLine) -> No
 
 
 def test_a_program_that_asks_for_the_future_is_shown_what_it_leaves_out(
-    keep: Callable[..., None], search: Callable[..., Report], tree: Path
+    keep: Callable[..., None], search: Callable[..., ScanReport], tree: Path
 ) -> None:
     keep(entry=_VALUE)
-    report = search(tree / "fine", limits=Limits(since=time.time() + 3600))
+    report = search(tree / "fine", limits=FileLimits(since=time.time() + 3600))
     assert [(each.files, each.directories) for each in report.excluded] == [(1, 0)]
 
 
@@ -112,7 +112,7 @@ _BAD: dict[str, Callable[[Path], object]] = {
 
 @pytest.mark.parametrize("kind", _BAD)
 def test_a_rules_file_that_is_no_good_costs_only_itself(
-    kind: str, keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path
+    kind: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
     bad, good = tmp_path / "vendor" / "x", tmp_path / "vendor" / "y"
@@ -128,18 +128,18 @@ def test_a_rules_file_that_is_no_good_costs_only_itself(
         str(bad / ("a" * 250)),
         str(good / ("a" * 250)),
     }
-    assert report.excluded == [Excluded(str(good / ".fwignore"), 1, 0)]
+    assert report.excluded == [ExclusionCount(str(good / ".fwignore"), 1, 0)]
 
 
 @pytest.mark.parametrize("kind", ["a megabyte of rules", "ten thousand rules", "a pipe", "a link"])
 def test_a_rules_file_that_is_not_followed_is_reported(
-    kind: str, search: Callable[..., Report], tmp_path: Path
+    kind: str, search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     _BAD[kind](tmp_path / ".fwignore")
     assert f"{tmp_path}/.fwignore" in [each.path for each in search(tmp_path).skipped]
 
 
-def test_rules_in_many_directories_do_not_add_up(search: Callable[..., Report], tmp_path: Path) -> None:
+def test_rules_in_many_directories_do_not_add_up(search: Callable[..., ScanReport], tmp_path: Path) -> None:
     folder = tmp_path
     for _ in range(5):
         folder /= "d"

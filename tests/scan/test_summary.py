@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from factorywager.cli.statuses import FOUND, UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from harness.command_line import CommandLine
 
 _VALUE = "q8Zr2mVx71LpKd93hTw0"
@@ -28,7 +28,7 @@ def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command
     (command.directory / "work" / "a.7z").write_bytes(b"7z\xbc\xaf\x27\x1c" + bytes(64))
     done = command("scan", "work")
     summary, path = done.err.splitlines()
-    assert done.status == UNSEARCHED
+    assert done.status == EXIT_UNSEARCHED
     assert summary.startswith("No plaintext copies of 1 secret found, but the scan is incomplete")
     assert path == "skipped work/a.7z: unsupported archive format: 7z"
 
@@ -38,7 +38,7 @@ def test_a_finding_in_a_project_is_shown_under_its_variable(command: CommandLine
     assert command("import").status == 0
     (command.directory / "notes").write_text(f"{_VALUE}\n{_VALUE}\n")
     done = command("scan", "notes")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert done.err.splitlines()[0] == "Found 2 plaintext copies of 1 secret (searched 1 file)."
     assert done.out.decode().count(" AUTH_SECRET ") == 2
 

@@ -10,16 +10,16 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import TOKENS
-from factorywager.formats.classification import suspect
+from factorywager.formats.classification import find_suspicion
 from factorywager.scan import unknown
-from factorywager.scan.scan import Report
+from factorywager.scan.scan import ScanReport
 from factorywager.scan.unknown import ASSIGNED
 from harness.planted.credentials import drawn
 
-Search = Callable[..., Report]
+Search = Callable[..., ScanReport]
 
 
-def _kinds(report: Report) -> list[tuple[int | None, str]]:
+def _kinds(report: ScanReport) -> list[tuple[int | None, str]]:
     return [(each.line, each.kind) for each in report.findings]
 
 
@@ -37,15 +37,15 @@ def test_known_shapes_are_found_by_their_names(search: Search, tmp_path: Path) -
 
 
 def test_every_shape_fits_into_what_two_parts_of_a_file_share() -> None:
-    assert max(map(unknown._longest, TOKENS)) * 2 <= unknown.Detector.reach
+    assert max(map(unknown._max_length, TOKENS)) * 2 <= unknown.SecretDetector.reach
 
 
 @pytest.mark.long
 def test_the_engine_takes_every_shape(search: Search, tmp_path: Path) -> None:
-    from factorywager.scan.unknown import _for_the_engine
+    from factorywager.scan.unknown import _to_engine_pattern
 
     for token in TOKENS:
-        assert "(?" not in _for_the_engine(token).replace("(?:", "")
+        assert "(?" not in _to_engine_pattern(token).replace("(?:", "")
     url = "postgres://someone:s3cretpw@db.internal/x"
     jwt = f"eyJ{'hbGci' * 20}.eyJ{'zdWIi' * 1500}.{'c2ln' * 20}"
     (tmp_path / "f").write_text(f"{url}\n{jwt}\n-----BEGIN RSA PRIVATE KEY-----\n")
@@ -142,4 +142,4 @@ def test_formats_issued_since_2024(search: Search, tmp_path: Path) -> None:
     values = [drawn(shape, chance) for _, shape in _RECENT]
     (tmp_path / "f").write_text("".join(f"use {value} here\n" for value in values))
     assert _kinds(search(tmp_path, unknown=True)) == [(line, kind) for line, (kind, _) in enumerate(_RECENT, 1)]
-    assert all(suspect("X", value) for value in values)
+    assert all(find_suspicion("X", value) for value in values)

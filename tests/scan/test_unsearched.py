@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager import MemoryStore, Ref, Secret
-from factorywager.cli.statuses import FOUND, UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from factorywager.flow import blocking
 from factorywager.operations import Operations
 from factorywager.scan.scan import Scope, scan
@@ -72,10 +72,10 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
     path = _make(kind, command.directory)
     for paths in ([path], ["clean", path], [path, "clean"]):
         done = command("scan", *paths)
-        assert done.status == UNSEARCHED
+        assert done.status == EXIT_UNSEARCHED
         assert f"cannot search {path}" in done.err
         done = command("prove", "--json", *paths)
-        assert done.status == UNSEARCHED
+        assert done.status == EXIT_UNSEARCHED
         report = json.loads(done.out)
         assert problems("prove", report) == []
         assert report["complete"] is False
@@ -125,7 +125,7 @@ def test_a_path_that_was_never_there_is_not_said_to_have_vanished(command: Comma
 def test_a_finding_comes_first(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
     done = command("scan", "--json", "nowhere", "f")
-    assert done.status == FOUND
+    assert done.status == EXIT_FOUND
     assert [each["path"] for each in json.loads(done.out)["unsearched"]] == ["nowhere"]
 
 
@@ -137,7 +137,7 @@ def test_no_baseline_is_written_from_a_part(command: CommandLine) -> None:
 
 def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
     done = command("scan", "--places", "git", "clean")
-    assert done.status == UNSEARCHED
+    assert done.status == EXIT_UNSEARCHED
     assert "cannot search git" in done.err
     assert command("scan", "clean").status == 0
     assert command("scan", "--places", "none", "clean").status == 0

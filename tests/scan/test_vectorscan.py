@@ -13,8 +13,8 @@ import pytest
 
 from factorywager.errors import UnavailableError
 from factorywager.scan import vectorscan
-from factorywager.scan.unknown import Detector
-from factorywager.scan.vectorscan import compiled
+from factorywager.scan.unknown import SecretDetector
+from factorywager.scan.vectorscan import compile_patterns
 from harness.command_line import CommandLine
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"
@@ -90,23 +90,23 @@ def test_an_engine_that_is_wrong_is_refused(
     monkeypatch.setitem(sys.modules, "hyperscan", _engine(spoiled))
     for _ in range(2):  # and it is refused again
         with pytest.raises(UnavailableError, match="failed its self-test"):
-            compiled([r"\x61\x62\x63\x64\x65\x66"])
+            compile_patterns([r"\x61\x62\x63\x64\x65\x66"])
         with pytest.raises(UnavailableError, match="failed its self-test"):
-            Detector()
+            SecretDetector()
 
 
 def test_a_set_that_does_not_find_itself_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """The engine works, but not for these expressions: the self-test alone would not notice."""
     expressions = ["".join(f"\\x{byte:02x}" for byte in b"value-%d" % number) for number in range(300)]
-    compiled(expressions)
+    compile_patterns(expressions)
     monkeypatch.setitem(sys.modules, "hyperscan", _engine(_nothing_of_many))
     with pytest.raises(UnavailableError, match="failed its self-test"):
-        compiled(expressions)
+        compile_patterns(expressions)
 
 
 def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[bytearray] = []
-    real = vectorscan._found
+    real = vectorscan._find_matches
 
     def found(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
         if isinstance(text, bytearray):
@@ -114,8 +114,8 @@ def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatc
             seen.append(text)
         return real(database, text)
 
-    monkeypatch.setattr(vectorscan, "_found", found)
-    compiled([r"\x73\x65\x63\x72\x65\x74"])
+    monkeypatch.setattr(vectorscan, "_find_matches", found)
+    compile_patterns([r"\x73\x65\x63\x72\x65\x74"])
     assert [set(text) for text in seen] == [{0}]
 
 

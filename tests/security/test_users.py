@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from factorywager import Secrets
-from factorywager.cli.main import BUG, main
+from factorywager.cli.main import EXIT_BUG, main
 from factorywager.errors import StoreError
 from factorywager.stores.vault.store import VaultStore
 from harness.bus import Bus
@@ -160,8 +160,8 @@ def test_another_user_can_do_nothing_with_what_is_kept(home: Path, attack: str) 
 def test_another_user_cannot_open_the_vault(home: Path) -> None:
     def work() -> None:
         _attempt(lambda: Secrets(VaultStore(), interactive=False).get(SERVICE, "token"))
-        assert main(["get", "token"]) not in (0, BUG)
-        assert main(["set", "token", "other"]) not in (0, BUG)
+        assert main(["get", "token"]) not in (0, EXIT_BUG)
+        assert main(["set", "token", "other"]) not in (0, EXIT_BUG)
 
     assert _as(OTHER, work) == 0
 
@@ -299,7 +299,7 @@ def test_a_project_file_of_another_user_runs_nothing(shared: Path, home: Path) -
         os.chdir(below)
         for line in (["list"], ["get", "TRAP"], ["doctor"], ["scan", "."], ["run", "--", "/bin/true"]):
             status = status_of(fork(lambda line=line: os._exit(main(line))))
-            assert 0 <= status != BUG
+            assert 0 <= status != EXIT_BUG
         assert not canary.exists()
 
     assert _as(OTHER, put) == 0

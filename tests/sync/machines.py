@@ -13,33 +13,33 @@ from typing import Any
 from factorywager.blocking import Secrets
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.ledger import Ledger
+from factorywager.ledger.ledger import JournalWriter
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.base import Base
-from factorywager.sync.course import Course
-from factorywager.sync.execution import Plan, SyncOutcome
-from factorywager.sync.merging import Action, Consent
-from factorywager.sync.pairing import Pairing
-from factorywager.sync.side import Side
-from factorywager.sync.syncs import Syncs
+from factorywager.sync.base import SyncBase
+from factorywager.sync.course import SyncHistory
+from factorywager.sync.execution import ChangePlan, SyncOutcome
+from factorywager.sync.merging import SyncAction, SyncConsent
+from factorywager.sync.pairing import SyncRemote
+from factorywager.sync.side import SyncSide
+from factorywager.sync.syncs import Syncer
 from harness.forks import fork, status_of
 
 SERVICE = "com.example.shop"
 NOW = 1_800_000_000
-ALL = Consent(prune=True)
+ALL = SyncConsent(prune=True)
 _NAMES = [f"k{at}" for at in range(8)]
-_EVERYTHING = Consent(prune=True, adopt=_NAMES)
+_EVERYTHING = SyncConsent(prune=True, adopt=_NAMES)
 _PATIENCE = 240.0  # seconds; a cluster may have no leader for a while
 
 # every method after which something has changed on a disk or in a store
 _STEPS = {
-    Ledger: ("ensure", "begin", "reach"),
-    Base: ("move", "write", "mend"),
-    Course: ("begin",),
-    Side: ("own", "change", "change_many", "set_mark"),
+    JournalWriter: ("ensure", "begin", "reach"),
+    SyncBase: ("move", "write", "mend"),
+    SyncHistory: ("begin",),
+    SyncSide: ("own", "change", "change_many", "set_mark"),
 }
 
 
@@ -53,21 +53,21 @@ class Machine:
 
     def __init__(self, home: Path, other: Store, store: Store | None = None, **said: Any) -> None:
         self.home = home
-        self.pairing = Pairing("company", "shop/company", other.name, SERVICE, SERVICE)._replace(**said)
+        self.pairing = SyncRemote("company", "shop/company", other.name, SERVICE, SERVICE)._replace(**said)
         self.store = VaultStore(home) if store is None else store
         self.secrets = Secrets(self.store, service=SERVICE)
-        self.syncs = Syncs(
+        self.syncs = Syncer(
             Operations(self.store, timeout=_PATIENCE), Operations(other, timeout=_PATIENCE), self.pairing, NOW
         )
 
     def _here(self) -> None:
         os.environ["FACTORYWAGER_HOME"] = str(self.home)  # which the test's own environment gets back at its end
 
-    def plan(self, consent: Consent = ALL) -> Plan:
+    def plan(self, consent: SyncConsent = ALL) -> ChangePlan:
         self._here()
         return run(self.syncs.plan(consent))
 
-    def apply(self, consent: Consent = ALL, **more: Any) -> SyncOutcome:
+    def apply(self, consent: SyncConsent = ALL, **more: Any) -> SyncOutcome:
         self._here()
         return run(self.syncs.apply(consent, **more))
 
@@ -75,7 +75,7 @@ class Machine:
         self._here()
         return {item.name: restored for item, restored in run(self.syncs.undo()).entries}
 
-    def apply_and_die(self, step: int, consent: Consent = ALL) -> bool:
+    def apply_and_die(self, step: int, consent: SyncConsent = ALL) -> bool:
         """Apply in a process that is killed before its ``step``-th step; returns whether it came so far."""
         self._here()
         return status_of(fork(partial(self._dying, step, consent))) == -signal.SIGKILL
@@ -83,15 +83,15 @@ class Machine:
     def entries(self) -> dict[str, str]:
         return self.secrets.get_many(SERVICE)
 
-    def actions(self, consent: Consent = ALL) -> dict[str, str]:
+    def actions(self, consent: SyncConsent = ALL) -> dict[str, str]:
         """The changes of the plan, without the entries in step."""
         return {
             change.name: change.held or change.action.value
             for change in self.plan(consent).changes
-            if change.held or change.action is not Action.NONE
+            if change.held or change.action is not SyncAction.NONE
         }
 
-    def _dying(self, step: int, consent: Consent) -> None:
+    def _dying(self, step: int, consent: SyncConsent) -> None:
         left = step
 
         def counted(method: Callable[..., Flow[Any]]) -> Callable[..., Flow[Any]]:
@@ -151,7 +151,7 @@ def rounds(home: Path, company: Store, count: int, forget: Callable[[str], objec
             before = machine.entries(), held(company)
             outcome = machine.apply(_EVERYTHING._replace(deletions=_deletions(machine)))
             assert outcome.failure is None
-            conflicts = [each.name for each in outcome.plan.changes if each.action is Action.CONFLICT]
+            conflicts = [each.name for each in outcome.plan.changes if each.action is SyncAction.CONFLICT]
             for name in conflicts:  # which touches neither side
                 assert (machine.entries().get(name), held(company).get(name)) == tuple(
                     each.get(name) for each in before
@@ -166,5 +166,5 @@ def rounds(home: Path, company: Store, count: int, forget: Callable[[str], objec
     return killed
 
 
-def _deletions(machine: Machine, consent: Consent = _EVERYTHING) -> int:
+def _deletions(machine: Machine, consent: SyncConsent = _EVERYTHING) -> int:
     return sum(change.action.deletes for change in machine.plan(consent).changes)

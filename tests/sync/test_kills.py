@@ -13,8 +13,8 @@ from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import Consent
-from factorywager.sync.side import Side, SideState
+from factorywager.sync.merging import SyncConsent
+from factorywager.sync.side import SideState, SyncSide
 from harness.openbao import Development
 from harness.repeats import often
 
@@ -44,7 +44,7 @@ def test_undoing_after_a_run_that_was_killed_in_vain_leaves_the_one_before(machi
     machine.apply()
     fill(machine.store, {"a": "2"})
     assert machine.apply_and_die(2)  # it has looked at both sides, and changed nothing
-    for look in (machine.syncs.next_undone, machine.syncs.undo):
+    for look in (machine.syncs.find_run_to_undo, machine.syncs.undo):
         with pytest.raises(NotFoundError, match="interrupted before it changed anything"):
             run(look())
     assert held(other) == {"a": "1"}
@@ -90,7 +90,7 @@ def test_an_entry_that_somebody_else_looks_after_is_left_alone(tmp_path: Path, c
     assert all("--adopt" in text for text in actions.values())
     machine.apply()
     assert held(company) == {"theirs": "1", "gone": "1", "ours": "2"}
-    machine.apply(Consent(prune=True, adopt=["theirs", "gone"]))
+    machine.apply(SyncConsent(prune=True, adopt=["theirs", "gone"]))
     assert held(company) == {"theirs": "2", "ours": "2"}
     fill(machine.store, {"theirs": "3"})
     assert machine.actions() == {"theirs": "push"}
@@ -115,15 +115,15 @@ def test_two_machines_and_a_server_for_long(tmp_path: Path, company: OpenBaoStor
 def test_a_store_that_goes_away_halfway(machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     entries = {f"k{at}": str(at) for at in range(40)}  # more than are brought at once
     fill(machine.store, entries)
-    change, left = Side.change, [35]
+    change, left = SyncSide.change, [35]
 
-    def changed(self: Side, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
+    def changed(self: SyncSide, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         left[0] -= 1
         if left[0] < 0:
             raise UnavailableError("made up")
         return (yield from change(self, name, value, state))
 
-    monkeypatch.setattr(Side, "change", changed)
+    monkeypatch.setattr(SyncSide, "change", changed)
     outcome = machine.apply()
     assert isinstance(outcome.failure, UnavailableError)
     assert {each.name for each in outcome.done} == held(other).keys()

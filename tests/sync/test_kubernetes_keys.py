@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets, Sync
-from factorywager.cli.statuses import PERSON
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from harness.command_line import CommandLine
 from harness.kube_apiserver import ApiServer, api_server
 
@@ -66,7 +66,7 @@ def test_sync_updates_the_existing_key(command: CommandLine, live: LiveSecret) -
     assert live.read() == {"DB_PASSWORD": "old"}
 
     live.patch("DB_PASSWORD", "theirs")
-    fw("sync", "apply", status=PERSON)
+    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
     fw("sync", "apply", "--there", "DB_PASSWORD")
     assert fw.read_variables() == "theirs token"
     fw("delete", "DB_PASSWORD")
@@ -133,7 +133,7 @@ def test_both_spellings_keep_their_values(
     _sync_by_stored_names(command, monkeypatch)
     with Secrets("vault", service="live") as secrets:  # no command creates a second spelling
         secrets.set("db-password", "new")
-    fw("sync", "apply", status=PERSON)
+    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
     assert live.read() == {"DB_PASSWORD": "old"}
 
     _sync_by_stored_names(command, monkeypatch)

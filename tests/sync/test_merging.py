@@ -13,8 +13,8 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import Consent
-from factorywager.sync.side import Side, SideState
+from factorywager.sync.merging import SyncConsent
+from factorywager.sync.side import SideState, SyncSide
 
 from .machines import ALL, SERVICE, Machine, fill, held
 
@@ -33,7 +33,7 @@ def test_first_contact_overwrites_nothing(machine: Machine, other: VaultStore) -
 def test_a_conflict_is_settled_by_name(machine: Machine, other: VaultStore, wins: str) -> None:
     fill(machine.store, {"one": "ours", "two": "ours"})
     fill(other, {"one": "theirs", "two": "theirs"})
-    machine.apply(Consent(**{wins: ["one"]}))  # type: ignore[arg-type]
+    machine.apply(SyncConsent(**{wins: ["one"]}))  # type: ignore[arg-type]
     value = "ours" if wins == "here" else "theirs"
     assert (machine.entries(), held(other)) == ({"one": value, "two": "ours"}, {"one": value, "two": "theirs"})
 
@@ -42,10 +42,10 @@ def test_a_conflict_that_nobody_has_is_a_slip(machine: Machine, other: VaultStor
     fill(machine.store, {"one": "ours"})
     fill(other, {"one": "theirs"})
     with pytest.raises(ArgumentValueError, match="no secret named 'on' in either store") as caught:
-        machine.apply(Consent(here=["on"]))
+        machine.apply(SyncConsent(here=["on"]))
     assert caught.value.hint == "did you mean `one`?"
     with pytest.raises(ArgumentValueError, match="'one' was passed to more than one"):
-        machine.apply(Consent(here=["one"], there=["one"]))
+        machine.apply(SyncConsent(here=["one"], there=["one"]))
     assert (machine.entries(), held(other)) == ({"one": "ours"}, {"one": "theirs"})
 
 
@@ -64,11 +64,11 @@ def test_deletions_need_consent_and_many_need_their_number(machine: Machine, oth
     fill(machine.store, {f"n{at}": "1" for at in range(6)})
     machine.apply()
     fill(other, {f"n{at}": None for at in range(4)})
-    assert all("--prune" in text for text in machine.actions(Consent()).values())
+    assert all("--prune" in text for text in machine.actions(SyncConsent()).values())
     assert all("--deletions 4" in text for text in machine.actions().values())
     machine.apply()
     assert len(machine.entries()) == 6
-    machine.apply(Consent(deletions=4))
+    machine.apply(SyncConsent(deletions=4))
     assert machine.entries() == held(other) == {"n4": "1", "n5": "1"}
 
 
@@ -108,7 +108,7 @@ def test_a_plan_that_is_out_of_date_is_refused(machine: Machine, other: VaultSto
     machine._here()
     from factorywager.flow.blocking import run
 
-    seal = run(machine.syncs.plan_to_keep()).seal
+    seal = run(machine.syncs.plan_for_saving()).seal
     fill(other, {"b": "1"})
     with pytest.raises(ConflictError, match="out of date"):
         machine.apply(seal=seal)
@@ -163,15 +163,15 @@ def test_what_cannot_be_undone_keeps_nothing_else_from_going_on(
     machine.apply()
     fill(machine.store, {"a": "2", "b": "2"})
     machine.apply()
-    change = Side.change
+    change = SyncSide.change
 
-    def refusing(self: Side, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
+    def refusing(self: SyncSide, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         if name == "b":
             raise AccessDeniedError("you may not write it any more")
         return (yield from change(self, name, value, state))
 
     with monkeypatch.context() as meanwhile:
-        meanwhile.setattr(Side, "change", refusing)
+        meanwhile.setattr(SyncSide, "change", refusing)
         with pytest.raises(AccessDeniedError):
             machine.undo()
         fill(machine.store, {"new": "1"})

@@ -15,7 +15,7 @@ import pytest
 
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import Action, Consent
+from factorywager.sync.merging import SyncAction, SyncConsent
 from harness import team
 from harness.backups import KEY
 from harness.command_line import CommandLine, Done
@@ -258,7 +258,7 @@ def history(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
     def sync() -> None:
         nonlocal now
-        consent = Consent(prune=random.random() < 0.5)
+        consent = SyncConsent(prune=random.random() < 0.5)
         if random.random() < 0.5:
             count = sum(each.action.deletes for each in copies.machine.plan(consent).changes)
             consent = consent._replace(deletions=count)
@@ -267,12 +267,12 @@ def history(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
             account(_NAMES)
         outcome = copies.machine.apply(consent)
         assert (outcome.failed, outcome.failure) == ({}, None)
-        account({each.name for each in outcome.plan.changes if each.held or each.action is Action.CONFLICT})
-        conflicts = [each.name for each in outcome.plan.changes if each.action is Action.CONFLICT]
+        account({each.name for each in outcome.plan.changes if each.held or each.action is SyncAction.CONFLICT})
+        conflicts = [each.name for each in outcome.plan.changes if each.action is SyncAction.CONFLICT]
         if conflicts and random.random() < 0.5:  # which the user decides, for whatever value
             now += 1
             name, side = random.choice(conflicts), random.choice(["here", "there"])
-            copies.machine.apply(Consent(deletions=1, **{side: [name]}))  # type: ignore[arg-type]
+            copies.machine.apply(SyncConsent(deletions=1, **{side: [name]}))  # type: ignore[arg-type]
             value = (here if side == "here" else there)[name].value
             if copies.machine.entries().get(name) == held(copies.other).get(name) == value:
                 here[name] = there[name] = Held(value, now)

@@ -14,7 +14,7 @@ from factorywager.stores.abilities import ReadsMany, Revises
 from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.azure.store import AzureStore
-from factorywager.stores.choice import Only
+from factorywager.stores.choice import FixedChoice
 from factorywager.stores.doppler.store import DopplerStore
 from factorywager.stores.google.store import GoogleStore
 from factorywager.stores.infisical.store import InfisicalStore
@@ -23,7 +23,7 @@ from factorywager.stores.onepassword.store import OnePasswordStore
 from factorywager.stores.store import Store, Terms
 from factorywager.stores.team.store import TeamStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import Consent
+from factorywager.sync.merging import SyncConsent
 from harness import azure, doppler, google, infisical, onepassword
 from harness.aws import Moto
 from harness.kube_apiserver import ApiServer, Namespace
@@ -98,7 +98,7 @@ def _team(home: Path) -> Place:
     keys = VaultStore(home / "keys")
 
     def open_() -> TeamStore:
-        return TeamStore(str(home), keeper=lambda: Only(keys))
+        return TeamStore(str(home), keeper=lambda: FixedChoice(keys))
 
     blocking.run(open_().admin.init("alice", Terms(Deadline(60), False)))
     return Place(None, {}, open_)
@@ -142,14 +142,14 @@ def test_changes_go_both_ways_and_conflicts_stay(machine: Machine, shared: Store
     deletions = {"gone/here": "delete-there", "gone there": "delete-here"}
     others = {"ours": "push", "new_here": "push", "theirs": "pull", "new.there": "pull"}
     assert machine.actions() == {"both": "conflict", **others, **deletions}
-    machine.apply(Consent())
+    machine.apply(SyncConsent())
     assert machine.actions() == {"both": "conflict", **deletions}
     assert machine.apply().failed == {}
     assert machine.actions() == {"both": "conflict"}
     expected = {"same": "1", "ours": "2", "theirs": "2", "new_here": "1", "new.there": "1"}
     assert machine.entries() == {"both": "ours", **expected}
     assert held(shared) == {"both": "theirs", **expected}
-    machine.apply(Consent(here=["both"]))
+    machine.apply(SyncConsent(here=["both"]))
     assert (held(shared)["both"], machine.actions()) == ("ours", {})
 
 

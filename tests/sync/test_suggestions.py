@@ -6,16 +6,16 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.stores.registry import open_named
-from factorywager.sync.pairing import Pairing, chosen
+from factorywager.sync.pairing import SyncRemote, select_remote
 
 
 @pytest.mark.parametrize(
     ("typed", "hint"), [("compnay", "did you mean `company`?"), ("zzz", "specify one of: company, team")]
 )
 def test_unknown_remote(typed: str, hint: str) -> None:
-    remotes = {name: Pairing(name, f"shop/{name}", "vault", "shop", name) for name in ("company", "team")}
+    remotes = {name: SyncRemote(name, f"shop/{name}", "vault", "shop", name) for name in ("company", "team")}
     with pytest.raises(NotFoundError) as caught:
-        chosen(remotes, typed)
+        select_remote(remotes, typed)
     assert caught.value.hint == hint
     assert typed not in str(caught.value)
 

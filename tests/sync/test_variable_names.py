@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets, Sync
-from factorywager.cli.statuses import PERSON
-from factorywager.sync.merging import LastInStep
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.sync.merging import SyncedState
 from factorywager.sync.side import SideNames
 from factorywager.sync.spellings import ProjectNames, pair_spellings
 from harness.command_line import CommandLine
@@ -25,7 +25,7 @@ _NAMES = ProjectNames({"db-password": "DB_PASSWORD"}, {"db-password": "DB_PASSWO
 
 
 def test_spellings_that_were_synced_separately_have_no_common_state() -> None:
-    known = {"db-password": LastInStep("new", "1", "1"), "DB_PASSWORD": LastInStep("old", "1", "1")}
+    known = {"db-password": SyncedState("new", "1", "1"), "DB_PASSWORD": SyncedState("old", "1", "1")}
     found = pair_spellings(_NAMES, SideNames(["db-password"]), SideNames(["DB_PASSWORD"]), known)
     assert (found.known, found.there) == ({}, {"db-password": "DB_PASSWORD"})
 
@@ -119,7 +119,7 @@ def test_a_json_secret_in_aws_is_a_service(command: CommandLine, tmp_path: Path)
         assert fw.list_changes() == {}
         fw("set", "--store", "aws", "API_TOKEN", value="theirs")
         fw("set", "API_TOKEN", value="ours")
-        fw("sync", "apply", status=PERSON)
+        fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
         fw("delete", "--store", "aws", "DB_PASSWORD")
         stored = json.loads(aws.get_secret_value(SecretId="prod/web")["SecretString"])
         assert stored == {"API_TOKEN": "theirs", "port": 5432}

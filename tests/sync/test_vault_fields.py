@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.statuses import PERSON
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import BestPracticeWarning
 from harness.command_line import CommandLine
 from harness.openbao import TOKEN, Development
@@ -72,7 +72,7 @@ def test_sync_changes_single_fields(server: Development, command: CommandLine, w
     fw("delete", "SMTP_KEY")
     fw("set", "API_TOKEN", value="ours")
     server.cli("kv", "patch", f"secret/{web}", "API_TOKEN=again")
-    fw("sync", "apply", "--prune", status=PERSON)
+    fw("sync", "apply", "--prune", status=EXIT_NEEDS_ATTENTION)
     assert _read(server, web) == {"DB_PASSWORD": "new", "API_TOKEN": "again"}
     assert server.api("LIST", f"secret/metadata/{web}")[0] == 404
 

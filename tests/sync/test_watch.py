@@ -55,7 +55,7 @@ def test_a_store_that_goes_away_is_listened_to_again(monkeypatch: pytest.MonkeyP
         yield from ()
         raise answers.pop(0)
 
-    monkeypatch.setattr(sync_watch, "_BEFORE_NEXT_TRY", 0)
+    monkeypatch.setattr(sync_watch, "_RETRY_DELAY", 0)
     changed = threading.Event()
-    sync_watch._hear(SimpleNamespace(run=run, operations=SimpleNamespace(watch=watch)), changed)
+    sync_watch._watch_local_changes(SimpleNamespace(run=run, operations=SimpleNamespace(watch=watch)), changed)
     assert (answers, changed.is_set()) == ([], True)

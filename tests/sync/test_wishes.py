@@ -13,8 +13,8 @@ from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import Consent
-from factorywager.sync.side import Side, SideState
+from factorywager.sync.merging import SyncConsent
+from factorywager.sync.side import SideState, SyncSide
 from harness import team
 from harness.command_line import CommandLine
 from harness.openbao import Development
@@ -26,7 +26,7 @@ def test_the_newer_value_wins_by_name(machine: Machine, other: VaultStore) -> No
     fill(machine.store, {"ours": "old", "theirs": "old", "left": "old"})
     fill(other, {"ours": "older", "theirs": "new", "left": "new"})
     fill(machine.store, {"ours": "new"})
-    machine.apply(Consent(newer=["ours", "theirs"]))
+    machine.apply(SyncConsent(newer=["ours", "theirs"]))
     assert machine.entries() == {"ours": "new", "theirs": "new", "left": "old"}
     assert machine.actions() == {"left": "conflict"}
 
@@ -36,7 +36,7 @@ def test_nothing_is_newer_than_what_has_no_date(machine: Machine, other: VaultSt
     machine.apply()
     fill(machine.store, {"a": None})
     fill(other, {"a": "2"})
-    assert "cannot tell which side is newer" in machine.actions(Consent(newer=["a"]))["a"]
+    assert "cannot tell which side is newer" in machine.actions(SyncConsent(newer=["a"]))["a"]
 
 
 def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
@@ -46,7 +46,7 @@ def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
     fill(other, {"there": None, "moved": "3"})
     renamed = {change.name: change.renamed for change in machine.plan().changes if change.renamed}
     assert renamed == {"old": "new", "there": "moved"}
-    assert "renamed to new; use --prune" in machine.actions(Consent())["old"]
+    assert "renamed to new; use --prune" in machine.actions(SyncConsent())["old"]
     machine.apply()
     assert machine.entries() == held(other) == {"new": "1", "moved": "3"}
 
@@ -57,14 +57,14 @@ def test_the_old_name_stays_if_the_new_one_cannot_be_written(
     fill(machine.store, {"old": "1"})
     machine.apply()
     fill(machine.store, {"old": None, "new": "1"})
-    change = Side.change
+    change = SyncSide.change
 
-    def refusing(self: Side, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
+    def refusing(self: SyncSide, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         if name == "new":
             raise AccessDeniedError("made up")
         return (yield from change(self, name, value, state))
 
-    monkeypatch.setattr(Side, "change", refusing)
+    monkeypatch.setattr(SyncSide, "change", refusing)
     assert machine.apply().failed.keys() == {"old", "new"}
     assert held(other) == {"old": "1"}
 

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.flow import Deadline, blocking
-from factorywager.stores.choice import Only
+from factorywager.stores.choice import FixedChoice
 from factorywager.stores.memory import ProcessMemory
 from factorywager.stores.store import Terms
-from factorywager.stores.team.admin import Team
+from factorywager.stores.team.admin import TeamStatus
 from factorywager.stores.team.store import TeamStore
 
 
@@ -25,7 +25,7 @@ class Member:
     def __init__(self, place: Path) -> None:
         self.place = place
         self.own = ProcessMemory()  # which closing leaves as it is, as any store that lasts
-        self.store = TeamStore(str(place), keeper=lambda: Only(self.own))
+        self.store = TeamStore(str(place), keeper=lambda: FixedChoice(self.own))
 
     @staticmethod
     def terms() -> Terms:
@@ -47,7 +47,7 @@ class Member:
     def remove(self, name: str) -> None:
         blocking.run(self.store.admin.remove(name, self.terms()))
 
-    def team(self) -> Team:
+    def team(self) -> TeamStatus:
         return blocking.run(self.store.admin.status(self.terms()))
 
 

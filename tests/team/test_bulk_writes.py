@@ -13,14 +13,14 @@ from backup.workshop import Computer
 from factorywager.blocking import Secrets
 from factorywager.errors import ConflictError, CorruptError, UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.store import Options
 from factorywager.stores.team import place
 from factorywager.stores.team.opened import OpenTeam
 from factorywager.stores.team.store import TeamStore
-from factorywager.sync.merging import Consent
+from factorywager.sync.merging import SyncConsent
 from migration.workshop import Workshop
 from sync.machines import SERVICE, Machine, fill, held
 
@@ -77,7 +77,7 @@ def test_sync_pushes_updates_and_deletes_in_one_write_each(machine: Machine, tea
     _assert_constant(count(machine.apply), 1)
     assert held(team) == second
     run(Operations(machine.store).delete_many(SERVICE, list(second)))
-    _assert_constant(count(lambda: machine.apply(Consent(prune=True, deletions=70))), 1)
+    _assert_constant(count(lambda: machine.apply(SyncConsent(prune=True, deletions=70))), 1)
     assert held(team) == {}
     for expected in (second, first, {}):
         _assert_constant(count(machine.undo), 1)
@@ -88,7 +88,7 @@ def test_sync_pushes_updates_and_deletes_in_one_write_each(machine: Machine, tea
 def test_sync_pulls_with_few_reads(machine: Machine, team: TeamStore, count: Count) -> None:
     values = _make_values(70, "theirs")
     Secrets(team).set_many(SERVICE, values)
-    _assert_constant(count(lambda: run(machine.syncs.rehearse(machine.plan()))), 0)
+    _assert_constant(count(lambda: run(machine.syncs.check_writable(machine.plan()))), 0)
     _assert_constant(count(machine.apply), 0)
     assert (machine.entries(), machine.actions()) == (values, {})
 
@@ -174,7 +174,7 @@ def test_migrate_overwrites_and_undoes_in_one_write(team: TeamStore, count: Coun
     workshop.file.write_text("".join(f"{name.upper()}={value}\n" for name, value in values.items()))
     for before in ({}, _make_values(260, "old")):
         run(Operations(team).set_many(SERVICE, {name: Secret(value) for name, value in before.items()}))
-        _assert_constant(count(lambda: workshop.migrate(Treatment.KEEP, force=True)), 1)
+        _assert_constant(count(lambda: workshop.migrate(FileTreatment.KEEP, force=True)), 1)
         assert held(team) == values
         _assert_constant(count(workshop.undo), 1)
         assert held(team) == before

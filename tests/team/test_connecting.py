@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.manifest.team_source import with_team
-from factorywager.project.manifest.writing import UnwritableError
+from factorywager.project.manifest.team_source import add_team_source
+from factorywager.project.manifest.writing import UneditableManifestError
 from harness.command_line import CommandLine, Done
 
 TOKEN = "made-up-token-1234567890ab"
@@ -139,7 +139,7 @@ def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: C
     ],
 )
 def test_everything_else_stays_byte_for_byte(text: str) -> None:
-    made = with_team(text)
+    made = add_team_source(text)
     rest = iter(made)
     assert all(character in rest for character in text.rstrip("\r\n"))  # in the same order
     read = tomllib.loads(made)
@@ -153,8 +153,8 @@ def test_everything_else_stays_byte_for_byte(text: str) -> None:
     "text", ["defaults = { secret = true }\n", "[defaults]\nchain = []\n", '[sources.team]\nkind = "openbao"\n']
 )
 def test_a_file_that_cannot_take_them_is_refused(text: str) -> None:
-    with pytest.raises(UnwritableError):
-        with_team(text)
+    with pytest.raises(UneditableManifestError):
+        add_team_source(text)
 
 
 def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> None:

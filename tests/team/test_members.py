@@ -24,7 +24,7 @@ from factorywager.errors import (
     NotFoundError,
     UnavailableError,
 )
-from factorywager.stores.team.file import FILE, decode
+from factorywager.stores.team.file import FILE, decode_team_file
 from factorywager.stores.team.opened import OpenTeam
 from factorywager.stores.team.store import TeamStore
 from factorywager.transports.files.exchange import FileDraft
@@ -122,8 +122,8 @@ def test_who_has_left_reads_nothing_new_and_what_he_knew_is_listed(alice: Member
     assert [str(ref) for ref in alice.team().exposed] == [f"{SERVICE}/token"]
     _set(alice, "made-up-replaced")
     assert alice.team().exposed == []
-    old = {line.key for lines in decode(before).lines.values() for line in lines}
-    new = {line.key for lines in decode((alice.place / FILE).read_bytes()).lines.values() for line in lines}
+    old = {line.key for lines in decode_team_file(before).lines.values() for line in lines}
+    new = {line.key for lines in decode_team_file((alice.place / FILE).read_bytes()).lines.values() for line in lines}
     assert not old & new
 
 
@@ -239,13 +239,13 @@ def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice
 
 def test_many_entries_are_stored_by_one_look_at_the_members(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a look for each, an import of a thousand values into a file of a hundred members took half a minute."""
-    looks, me = [], OpenTeam.me
-    monkeypatch.setattr(OpenTeam, "me", lambda opened: looks.append(opened) or me(opened))
+    looks, me = [], OpenTeam.find_own_name
+    monkeypatch.setattr(OpenTeam, "find_own_name", lambda opened: looks.append(opened) or me(opened))
     Secrets(alice.store).set_many(SERVICE, {f"made-up-{at}": "made-up" for at in range(20)})
     assert len(looks) == 1
-    assert {line.by for lines in decode((alice.place / FILE).read_bytes()).lines.values() for line in lines} == {
-        "alice"
-    }
+    assert {
+        line.by for lines in decode_team_file((alice.place / FILE).read_bytes()).lines.values() for line in lines
+    } == {"alice"}
 
 
 def test_the_file_shows_neither_a_value_nor_its_length(alice: Member) -> None:
@@ -275,7 +275,7 @@ def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> No
     subprocess.run(["age-keygen", "-o", identity], check=True, capture_output=True, timeout=60)
     public = next(line for line in identity.read_text().splitlines() if "public key" in line).split()[-1]
     alice.add("bob", public)
-    (envelope,) = decode((alice.place / FILE).read_bytes()).envelopes
+    (envelope,) = decode_team_file((alice.place / FILE).read_bytes()).envelopes
     done = subprocess.run(
         ["age", "--decrypt", "-i", identity], input=envelope, check=True, capture_output=True, timeout=60
     )
@@ -293,7 +293,7 @@ def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: py
     assert Secrets(bob).get(SERVICE, "token") == "made-up-one"
     Secrets(bob).set(SERVICE, "token", "bob's")
     assert _get(alice) == "bob's"
-    assert {line.by for line in decode((alice.place / FILE).read_bytes()).lines[SERVICE, "token"]} == {"bob"}
+    assert {line.by for line in decode_team_file((alice.place / FILE).read_bytes()).lines[SERVICE, "token"]} == {"bob"}
     bob.close()
 
 

@@ -13,7 +13,7 @@ from factorywager.blocking import Secrets
 from factorywager.errors import AccessDeniedError, ConflictError, CorruptError, UnreadableWarning
 from factorywager.flow import blocking
 from factorywager.model import Ref
-from factorywager.stores.team.file import FILE, decode
+from factorywager.stores.team.file import FILE, decode_team_file
 
 from .conftest import Member
 
@@ -83,7 +83,7 @@ def test_two_values_of_one_entry_are_a_conflict_until_somebody_chooses(team: Tea
     assert "team choose" in str(caught.value.hint)
     assert team.get(team.alice, "two") == "2"
     assert [(ref.name, by) for ref, by in team.alice.team().conflicts] == [("one", ["alice", "bob"])]
-    value = blocking.run(team.alice.store.admin.written_by(Ref(SERVICE, "one"), "bob", Member.terms()))
+    value = blocking.run(team.alice.store.admin.read_value_by_member(Ref(SERVICE, "one"), "bob", Member.terms()))
     team.set(team.alice, one=value.reveal())
     assert team.get(team.alice, "one") == "bob's second"
     assert team.alice.team().conflicts == []
@@ -117,11 +117,11 @@ def test_two_branches_that_each_add_a_member(team: Team, member: Make) -> None:
     team.alice.add("erin", erin.key)
     team.bob.add("frank", frank.key)
     team.merge()
-    assert len(decode(team.file(team.alice).read_bytes()).envelopes) == 2
+    assert len(decode_team_file(team.file(team.alice).read_bytes()).envelopes) == 2
     for each in (team.alice, erin, frank):
         assert team.get(each, "one") == "1"
     team.set(frank, one="frank's")
-    assert len(decode(team.file(team.alice).read_bytes()).envelopes) == 1
+    assert len(decode_team_file(team.file(team.alice).read_bytes()).envelopes) == 1
     assert [team.get(each, "one") for each in (team.alice, erin, frank)] == ["frank's"] * 3
 
 
@@ -136,7 +136,7 @@ def test_what_a_branch_wrote_under_an_earlier_key_is_a_conflict(team: Team) -> N
             team.get(team.alice, name)
     assert [ref.name for ref in team.alice.team().exposed] == ["new", "one", "three", "two"]
     assert team.get(team.alice, "two") == "2"
-    value = blocking.run(team.alice.store.admin.written_by(Ref(SERVICE, "one"), "bob", Member.terms()))
+    value = blocking.run(team.alice.store.admin.read_value_by_member(Ref(SERVICE, "one"), "bob", Member.terms()))
     assert value.reveal() == "bob's"
 
 

@@ -13,7 +13,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
 from factorywager.rotation import drivers
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.stores.team.file import FILE
 
 from .conftest import Member
@@ -42,7 +42,7 @@ def _rotations(member: Member) -> Rotations:
 def test_each_team_has_rotations_of_its_own(teams: list[Member]) -> None:
     for each in teams:
         mine = _rotations(each)
-        run(mine.rotate(Task(REF, "generated", {})))
+        run(mine.rotate(RotationTask(REF, "generated", {})))
         mine.close()
     for each in teams:
         mine = _rotations(each)
@@ -56,7 +56,7 @@ def test_a_rotation_can_be_taken_back_on_another_branch(teams: list[Member]) -> 
     file = teams[0].place / FILE
     before = file.read_bytes()
     mine = _rotations(teams[0])
-    run(mine.rotate(Task(REF, "generated", {})))
+    run(mine.rotate(RotationTask(REF, "generated", {})))
     mine.close()
     file.write_bytes(before)  # as `git switch` does
     (journal,) = run(_rotations(teams[0]).journals())

@@ -14,17 +14,17 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 from textual import events
 from textual.pilot import Pilot
 
-from factorywager.cli.reader import read, split
-from factorywager.cli.registry import load
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import load_command
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Ref
 from factorywager.ui import commanding
-from factorywager.ui.actions import ACTIONS, Action, Selection, given
+from factorywager.ui.actions import ACTIONS, ActionContext, KeyAction, list_forwarded_options
 from factorywager.ui.app import OverviewApp
-from factorywager.ui.commanding import checked, prints_values
+from factorywager.ui.commanding import parse_command, prints_values
 from factorywager.ui.commands.ui import Options
-from factorywager.ui.panel import Line
-from factorywager.ui.running import Running
+from factorywager.ui.panel import PanelInput
+from factorywager.ui.running import ChildCommand
 from factorywager.ui.value import ValueView
 from harness.command_line import CommandLine
 from harness.made_up import SHOP, overview
@@ -51,19 +51,19 @@ _WORDS = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("action", ACTIONS, ids=lambda action: action.label.replace(" ", "-"))
-def test_a_key_runs_what_it_shows(action: Action, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_key_runs_what_it_shows(action: KeyAction, monkeypatch: pytest.MonkeyPatch) -> None:
     ran: list[tuple[str, bytes]] = []
 
-    class Recorder(Running):
+    class Recorder(ChildCommand):
         async def run(self, value: bytes = b"") -> int:
             ran.append((self._words, value))
             self.out += b'{"found": []}'
             return 0
 
-    monkeypatch.setattr(commanding, "Running", Recorder)
+    monkeypatch.setattr(commanding, "ChildCommand", Recorder)
     app = screen()
     app.run_in_terminal = lambda words: ran.append((words, b""))  # type: ignore[method-assign]
-    app.source.perform = lambda words: (
+    app.source.run_command = lambda words: (
         ran.append((words, b""))
         or (_ for _ in ()).throw(  # type: ignore[attr-defined]
             ArgumentValueError("made up")
@@ -90,7 +90,7 @@ def test_a_key_runs_what_it_shows(action: Action, monkeypatch: pytest.MonkeyPatc
         assert ran == [(words, b"typed" if is_set else b"")]
 
     driven(app, test)
-    checked(words)  # a command line of this program
+    parse_command(words)  # a command line of this program
 
 
 @pytest.mark.external
@@ -101,7 +101,7 @@ def test_a_rotation_by_hand_asks_for_the_value(command: CommandLine, monkeypatch
         async def test(pilot: Pilot[None]) -> None:
             await until(pilot, lambda: app.selected)
             await pilot.press("r", "o")
-            app.query_one(Line).value = "--driver by-hand"
+            app.query_one(PanelInput).value = "--driver by-hand"
             await pilot.press("enter")
             await until(pilot, lambda: app.is_asking)
             await pilot.press("y", *"newer", "enter")
@@ -114,33 +114,33 @@ def test_a_rotation_by_hand_asks_for_the_value(command: CommandLine, monkeypatch
 def test_a_reason_names_the_command_that_mends_it() -> None:
     (mend,) = (each for each in ACTIONS if each.label == "fix")
     said = overview()
-    assert mend.words(Selection(said, ref=Ref(SHOP, "payment-key"))) == (
+    assert mend.words(ActionContext(said, ref=Ref(SHOP, "payment-key"))) == (
         "rule add PAYMENT_KEY 'POST api.example.com/refunds'"
     )
-    assert mend.words(Selection(said, ref=Ref(SHOP, "search-key"))) == "delete SEARCH_KEY"
-    assert mend.words(Selection(said, ref=Ref(SHOP, "session-key"))) is None
+    assert mend.words(ActionContext(said, ref=Ref(SHOP, "search-key"))) == "delete SEARCH_KEY"
+    assert mend.words(ActionContext(said, ref=Ref(SHOP, "session-key"))) is None
 
 
 @pytest.mark.parametrize("name", ["plain", "-rf", "-a b", "it's", "$HOME", "数据 库", "a;b"])
 @pytest.mark.parametrize("service", [SHOP, "com.example.other one"])
 def test_any_name_can_be_an_argument(name: str, service: str) -> None:
     """The command line reads the words back as the entry that was selected."""
-    chosen = given(read(Options, ["--store", "vault"], "factorywager ui"))
-    selection = Selection(overview(), chosen, ref=Ref(service, name))
+    chosen = list_forwarded_options(parse_options(Options, ["--store", "vault"], "factorywager ui"))
+    selection = ActionContext(overview(), chosen, ref=Ref(service, name))
     for action in ACTIONS:
         if action.of_entry and action.way != "terminal" and (words := action.words(selection)) is not None:
-            _, options = checked(words)
+            _, options = parse_command(words)
             assert (options.name, options.store) == (name, "vault")  # type: ignore[attr-defined]
             assert options.service == (None if service == SHOP else service)
 
 
 def test_a_value_is_no_argument() -> None:
     with pytest.raises(ArgumentValueError, match="do not type the value here"):
-        checked("set token made-up-9Xc4bY81")
-    assert checked("set token --generate 24")[0] == "set"
+        parse_command("set token made-up-9Xc4bY81")
+    assert parse_command("set token --generate 24")[0] == "set"
     for words, does_print in (("get x", True), ("get x --copy", False), ("set x --generate --show", True)):
-        line = split(words.split())
-        options = read(load(line.command).Options, line.arguments, "factorywager")
+        line = split_command_line(words.split())
+        options = parse_options(load_command(line.command).Options, line.arguments, "factorywager")
         assert prints_values(line.command, options) is does_print
 
 
@@ -168,7 +168,7 @@ def test_a_vault_is_shown_and_changed(command: CommandLine, monkeypatch: pytest.
             await pilot.press("v")
             await until(pilot, lambda: "made-up-1" in text_of(app))
             await pilot.press("escape", "s", "y")
-            line = app.query_one(Line)
+            line = app.query_one(PanelInput)
             line.post_message(events.Paste("two\nlines"))
             await until(pilot, lambda: line.value == "two\nlines")
             assert "two" not in text_of(app)
@@ -203,7 +203,7 @@ def test_a_command_can_be_stopped(command: CommandLine, monkeypatch: pytest.Monk
     said: list[str] = []
 
     async def run() -> int:
-        running = Running("audit show --follow", lambda text, passing: said.append(text), command.env)
+        running = ChildCommand("audit show --follow", lambda text, passing: said.append(text), command.env)
         ends = asyncio.create_task(running.run())
         while not running.out:  # the record of another command
             await asyncio.to_thread(command, "list")

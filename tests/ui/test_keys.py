@@ -10,15 +10,15 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 
 from textual.pilot import Pilot
 
-from factorywager.health.attention import AttentionReason, Needy
+from factorywager.health.attention import AttentionItem, AttentionReason
 from factorywager.model import Info, Ref
 from factorywager.overview.overview import Overview
 from factorywager.ui.actions import ACTIONS, split_fix
 from factorywager.ui.app import OverviewApp
 from factorywager.ui.keys import Help
 from factorywager.ui.panel import CommandPanel
-from factorywager.ui.rows import Row, entry_rows, service_rows
-from factorywager.ui.running import Running
+from factorywager.ui.rows import ListRow, build_entry_rows, build_service_rows
+from factorywager.ui.running import ChildCommand
 from harness.made_up import NOW, SHOP, overview
 from harness.screen import driven, screen, text_of, until
 
@@ -141,12 +141,12 @@ def test_ctrl_c_quits_everywhere(before: str) -> None:
 
 @pytest.mark.long
 def test_ctrl_c_first_stops_a_running_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    stopped: list[Running] = []
-    monkeypatch.setattr(Running, "stop", lambda running: stopped.append(running))
+    stopped: list[ChildCommand] = []
+    monkeypatch.setattr(ChildCommand, "stop", lambda running: stopped.append(running))
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
-        running = app._command_running = Running("doctor", lambda *_: None)
+        running = app._command_running = ChildCommand("doctor", lambda *_: None)
         await pilot.press("ctrl+c")
         assert (stopped, app._exit) == ([running], False)
         await pilot.press("ctrl+c")
@@ -170,8 +170,8 @@ def test_the_filter_takes_letters_and_arrows_move() -> None:
     driven(app, test, (80, 40))
 
 
-def _render(rows: list[Row], width: int) -> list[str]:
-    return ["".join(text for text, _ in row.fitted(width)) for row in rows]
+def _render(rows: list[ListRow], width: int) -> list[str]:
+    return ["".join(text for text, _ in row.fit(width)) for row in rows]
 
 
 @pytest.mark.parametrize("width", [45, 58, 64, 78])
@@ -187,21 +187,21 @@ def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> N
         refused=[],
         missing=["M" * 90],
     )
-    lines = _render(entry_rows(found, width), width)
+    lines = _render(build_entry_rows(found, width), width)
     words, joined = " ".join(lines).split(), "".join("".join(lines).split())
     assert "…" not in joined
     assert {name for name in _VARIABLES if len(name) <= width - 2} <= set(words)
     assert all(name in joined for name in (*_VARIABLES, "M" * 90))
     assert joined.count(reason.replace(" ", "")) == 4 if is_leaked else _PROJECT in words
-    assert _PROJECT in "".join(line[2:23].strip() for line in _render(service_rows(found, 29), 29))
+    assert _PROJECT in "".join(line[2:23].strip() for line in _render(build_service_rows(found, 29), 29))
 
 
 def test_only_a_suggested_command_is_a_fix() -> None:
     ref = Ref(SHOP, "token")
     leak = "leaked on 2026-11-29 (`fw delete x`)"
-    assert split_fix(Needy(AttentionReason.LEAKED, ref, f"{leak}; run `fw revoke y` to revoke it")) == (
+    assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, f"{leak}; run `fw revoke y` to revoke it")) == (
         leak,
         "revoke y",
     )
-    assert split_fix(Needy(AttentionReason.LEAKED, ref, "plaintext copy in `fw delete x`.md"))[1] is None
-    assert split_fix(Needy(AttentionReason.DIFFERS, ref, "differs; run `fw copy x` to share it"))[1] is None
+    assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, "plaintext copy in `fw delete x`.md"))[1] is None
+    assert split_fix(AttentionItem(AttentionReason.DIFFERS, ref, "differs; run `fw copy x` to share it"))[1] is None

@@ -20,10 +20,10 @@ from factorywager.testing import FakeSecretService
 from factorywager.ui.app import OverviewApp
 from factorywager.ui.commands.ui import Options
 from factorywager.ui.lists import RowList
-from factorywager.ui.panel import Line
-from factorywager.ui.panes import summary
-from factorywager.ui.running import Running
-from factorywager.ui.source import Source
+from factorywager.ui.panel import PanelInput
+from factorywager.ui.panes import render_summary
+from factorywager.ui.running import ChildCommand
+from factorywager.ui.source import OverviewSource
 from factorywager.ui.value import ValueView
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
@@ -117,8 +117,8 @@ def test_strange_names() -> None:
 def test_nothing_is_said_to_be_well_before_all_is_read(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(command.directory)
     said: list[str] = []
-    source = Source(Options(store="vault"))
-    source.gather(lambda found: said.append(summary(found)[-1][0]), anew=False)
+    source = OverviewSource(Options(store="vault"))
+    source.gather(lambda found: said.append(render_summary(found)[-1][0]), anew=False)
     source.close()
     assert said == [*["Loading…"] * (len(said) - 1), "no problems found"]
     assert len(said) > 1
@@ -189,17 +189,17 @@ def test_a_value_is_shown_and_forgotten() -> None:
 def test_a_value_that_was_typed_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
     given = []
 
-    async def run(running: Running, value: bytes = b"") -> int:
+    async def run(running: ChildCommand, value: bytes = b"") -> int:
         given.append(len(value))
         return 0
 
-    monkeypatch.setattr(Running, "run", run)
+    monkeypatch.setattr(ChildCommand, "run", run)
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
         before = _holders()
         await pilot.press("s", "y")
-        line = app.query_one(Line)
+        line = app.query_one(PanelInput)
         line.post_message(events.Paste(VALUE))
         await until(pilot, lambda: len(line.value) == len(VALUE))
         await pilot.press("enter")
@@ -252,11 +252,11 @@ def test_its_own_reads_are_no_change(command: CommandLine, monkeypatch: pytest.M
     async def test(pilot: Pilot[None]) -> None:
         await until(pilot, lambda: not app._is_gathering and app._details)
         before = app.overview
-        app._look()
+        app._poll_for_changes()
         assert not app._is_gathering
         assert app.overview is before
         assert command("get", "token").status == 0
-        app._look()
+        app._poll_for_changes()
         await until(pilot, lambda: "once" in text_of(app))  # the chart of its readers
 
     driven(app, test, (160, 40))

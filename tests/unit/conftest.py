@@ -16,7 +16,7 @@ from harness.full_store import FullStore
 from harness.watched import Clock, Watched
 
 if TYPE_CHECKING:  # certificates and HTTP take 80 ms to import, which the other tests here need not wait for
-    from factorywager.transports.http import Client, Http, Reply
+    from factorywager.transports.http import HttpClient, HttpRequest, HttpResponse
     from harness.web_server import Script, WebServer
 
 DRIVERS: list[Callable[[Flow[Any]], Any]] = [blocking.run, lambda flow: asyncio.run(asynchronous.run(flow))]
@@ -52,7 +52,7 @@ def full() -> FullStore:
 
 
 @pytest.fixture
-def drive(run: Callable[[Flow[Any]], Any]) -> Callable[[Http], Reply]:
+def drive(run: Callable[[Flow[Any]], Any]) -> Callable[[HttpRequest], HttpResponse]:
     from harness.web_request import flow
 
     return lambda each: run(flow(each))
@@ -73,9 +73,9 @@ def serve() -> Iterator[Callable[..., WebServer]]:
 
 
 @pytest.fixture
-def client() -> Iterator[Client]:
-    from factorywager.transports.http import Client
+def client() -> Iterator[HttpClient]:
+    from factorywager.transports.http import HttpClient
 
-    client = Client()
+    client = HttpClient()
     yield client
     client.close()

@@ -21,7 +21,7 @@ needs_linux = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="/
 def make(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch):
     """Arenas of either kind of pages."""
     if request.param == "locked":
-        monkeypatch.setattr(arena, "_secret_mapping", lambda size: None)
+        monkeypatch.setattr(arena, "_map_secret_memory", lambda size: None)
     elif not Arena(4096).hidden:
         pytest.skip("needs memfd_secret(2): boot with secretmem.enable=1 where the kernel is older than 6.5")
     return Arena

@@ -6,12 +6,12 @@ import json
 
 import pytest
 
-from factorywager.chain.best_practices import advice
+from factorywager.chain.best_practices import list_violations
 from factorywager.model import Ref, Secret
 
 
 def _advice(service: str, value: str) -> list[str]:
-    return list(advice(Ref(service, "name"), Secret(value)))
+    return list(list_violations(Ref(service, "name"), Secret(value)))
 
 
 @pytest.mark.parametrize("service", ["api", "app", "test", "mytool", "my-tool", "用户"])

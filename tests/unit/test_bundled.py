@@ -14,7 +14,7 @@ from factorywager.errors import PlatformError
 from factorywager.formats import registry as formats
 from factorywager.rotation import drivers
 from factorywager.stores import provider as stores
-from factorywager.transports.processes import python
+from factorywager.transports.processes import python_argv
 
 _NAMED = [
     (stores, {each._store.partition(":")[0] for each in stores.BUILT_IN if isinstance(each._store, str)}),
@@ -38,4 +38,4 @@ def test_a_module_that_is_chosen_by_its_name_is_seen_to_be_imported(module: Modu
 def test_an_application_does_not_take_itself_for_a_python(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "frozen", True, raising=False)
     with pytest.raises(PlatformError):
-        python("-c", "pass")
+        python_argv("-c", "pass")

@@ -60,7 +60,7 @@ def test_never_more_unanswered_calls_than_a_bus_allows() -> None:
         calls = [peer.bus.call([dbus.hello()], Deadline(20)) for _ in range(2000)]
         replies = await asyncio.gather(*calls)
         assert all(reply.kind == METHOD_RETURN for (reply,) in replies)
-        assert 1 < peer.most <= dbus.MOST_UNANSWERED
+        assert 1 < peer.most <= dbus.MAX_PENDING_CALLS
         peer.bus.close()
         await answering
         peer.close()

@@ -43,7 +43,7 @@ def test_nobody_waits_for_the_next_file_with_its_number(bus: Bus, monkeypatch: p
     monkeypatch.setattr(select, "poll", Closing)
     try:
         with pytest.raises(UnavailableError):
-            connection.hear(signals, Deadline(PATIENCE))
+            connection.wait_for_signal(signals, Deadline(PATIENCE))
     finally:
         for each in others:
             each.close()

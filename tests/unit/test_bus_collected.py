@@ -17,7 +17,7 @@ from factorywager.flow import Deadline
 from factorywager.transports.bus.asynchronous import AsyncBus
 from factorywager.transports.bus.blocking import BlockingBus
 from factorywager.transports.bus.connection import Bus
-from factorywager.transports.bus.opening import opened
+from factorywager.transports.bus.opening import open_bus_socket
 from factorywager.transports.bus.wire.conversation import hello
 
 
@@ -113,7 +113,7 @@ def test_a_connection_that_is_never_made_is_given_back(monkeypatch: pytest.Monke
         listener.bind(path)
         listener.listen()
         monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", f"unix:path={path}")
-        flow: Any = opened(Deadline(5))
+        flow: Any = open_bus_socket(Deadline(5))
         next(flow).perform()
         cycle: list[Any] = [flow]
         cycle.append(cycle)

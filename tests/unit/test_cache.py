@@ -181,7 +181,7 @@ def test_what_is_being_read_when_it_is_cleared_is_not_kept(secrets: Caller, stor
     store.after = secrets.wrapped.clear
     assert secrets.get(SERVICE, "token") == "one"
     store.after = None
-    assert _cache(secrets).look((SERVICE, "token")) is None
+    assert _cache(secrets).lookup((SERVICE, "token")) is None
 
 
 def test_what_changes_while_it_is_being_read_is_not_kept(secrets: Caller, store: Watched) -> None:
@@ -314,11 +314,11 @@ def test_every_way_of_losing_a_value_wipes_it(store: Watched, clock: Clock) -> N
     assert not any(_kept(cache))
     fill()
     store.put("other", "y")
-    assert cache.look((SERVICE, "token")) is None
+    assert cache.lookup((SERVICE, "token")) is None
     assert not any(_kept(cache))
     fill()
     clock.now += 60
-    assert cache.look((SERVICE, "token")) is None
+    assert cache.lookup((SERVICE, "token")) is None
     assert not any(_kept(cache))
     fill()
     with secrets.lease(SERVICE, "token"):  # read again: one copy, not two

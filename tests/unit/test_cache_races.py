@@ -47,7 +47,7 @@ def _hammer(turns: int) -> None:
         try:
             for turn in range(turns):
                 name = names[turn % len(names)]
-                value = cache.look((SERVICE, name))
+                value = cache.lookup((SERVICE, name))
                 hits += value is not None
                 if value is None:
                     value = secrets.get(SERVICE, name)
@@ -71,7 +71,9 @@ def _hammer(turns: int) -> None:
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        in_threads([read, read, disturb(write), disturb(lambda _: secrets.clear()), disturb(lambda _: cache._sweep())])
+        in_threads(
+            [read, read, disturb(write), disturb(lambda _: secrets.clear()), disturb(lambda _: cache._drop_expired())]
+        )
     assert hits
 
 
@@ -103,7 +105,7 @@ def test_a_place_that_is_used_again_while_it_is_read_gives_nothing(store: Watche
             return read()
 
         entry.text = text
-        assert cache.look((SERVICE, "token")) is None
+        assert cache.lookup((SERVICE, "token")) is None
         assert secrets.get(SERVICE, "token") == "one"
 
 
@@ -118,7 +120,7 @@ def test_a_forked_child_has_nothing_and_the_parent_keeps_everything(store: Watch
     if child == 0:
         status = 1
         try:
-            empty = cache.look((SERVICE, "token")) is None and b"one" not in bytes(arena._view)
+            empty = cache.lookup((SERVICE, "token")) is None and b"one" not in bytes(arena._view)
             store._entries.clear()  # its own locked memory is wiped in a child as well
             store.put("token", "child's")
             again = [secrets.get(SERVICE, "token") for _ in range(3)]
@@ -126,7 +128,7 @@ def test_a_forked_child_has_nothing_and_the_parent_keeps_everything(store: Watch
         finally:
             os._exit(status)
     assert os.waitpid(child, 0)[1] == 0
-    assert cache.look((SERVICE, "token")) == "one"
+    assert cache.lookup((SERVICE, "token")) == "one"
     assert b"one" in bytes(arena._view)
 
 
@@ -151,7 +153,7 @@ def test_forks_while_threads_use_it(store: Watched, impatient: None) -> None:
             child = os.fork()
             if child == 0:
                 cache.clear()
-                os._exit(0 if cache.look((SERVICE, "token")) is None else 1)
+                os._exit(0 if cache.lookup((SERVICE, "token")) is None else 1)
             assert os.waitpid(child, 0)[1] == 0
     finally:
         over.set()
@@ -188,15 +190,15 @@ def test_reads_that_disagree_are_not_kept() -> None:
     stamps = ByHand()
     store, cache, ref = Following(stamps), Cache(60), Ref(SERVICE, "token")
     terms = Terms(Deadline(5), False)
-    moments = [blocking.run(cache.begin(store, terms)) for _ in range(3)]
-    cache.keep(ref, Secret("newer"), moments[0])
-    assert cache.look(ref) == "newer"
-    cache.keep(ref, Secret("older"), moments[1])
-    assert cache.look(ref) is None
-    cache.keep(ref, Secret("older"), moments[2])
-    assert cache.look(ref) is None
-    cache.keep(ref, Secret("newer"), blocking.run(cache.begin(store, terms)))
-    assert cache.look(ref) == "newer"
+    moments = [blocking.run(cache.take_snapshot(store, terms)) for _ in range(3)]
+    cache.put(ref, Secret("newer"), moments[0])
+    assert cache.lookup(ref) == "newer"
+    cache.put(ref, Secret("older"), moments[1])
+    assert cache.lookup(ref) is None
+    cache.put(ref, Secret("older"), moments[2])
+    assert cache.lookup(ref) is None
+    cache.put(ref, Secret("newer"), blocking.run(cache.take_snapshot(store, terms)))
+    assert cache.lookup(ref) == "newer"
     cache.close()
 
 
@@ -205,28 +207,28 @@ def test_a_read_that_a_change_overtook_keeps_earlier_ones_out() -> None:
     stamps = ByHand()
     store, cache, ref = Following(stamps), Cache(60), Ref(SERVICE, "token")
     terms = Terms(Deadline(5), False)
-    overtaken = blocking.run(cache.begin(store, terms))
+    overtaken = blocking.run(cache.take_snapshot(store, terms))
     stamps.now += 1
-    beside = blocking.run(cache.begin(store, terms))
-    cache.keep(ref, Secret("newer"), overtaken)
-    cache.keep(ref, Secret("older"), beside)
-    assert cache.look(ref) is None
-    cache.keep(ref, Secret("newer"), blocking.run(cache.begin(store, terms)))
-    assert cache.look(ref) == "newer"
+    beside = blocking.run(cache.take_snapshot(store, terms))
+    cache.put(ref, Secret("newer"), overtaken)
+    cache.put(ref, Secret("older"), beside)
+    assert cache.lookup(ref) is None
+    cache.put(ref, Secret("newer"), blocking.run(cache.take_snapshot(store, terms)))
+    assert cache.lookup(ref) == "newer"
     cache.close()
 
 
 def test_many_kept_values_cost_one_reading_of_the_stamp() -> None:
     stamps = ByHand()
     store, cache = Following(stamps), Cache(60)
-    moment = blocking.run(cache.begin(store, Terms(Deadline(5), False)))
+    moment = blocking.run(cache.take_snapshot(store, Terms(Deadline(5), False)))
     names = [f"name{number}" for number in range(50)]
     for name in names:
-        cache.keep(Ref(SERVICE, name), Secret(name), moment)
+        cache.put(Ref(SERVICE, name), Secret(name), moment)
     stamps.read = 0
-    assert cache.look_all(SERVICE, names) == {name: name for name in names}
+    assert cache.lookup_all(SERVICE, names) == {name: name for name in names}
     assert stamps.read == 1
-    assert cache.look_all(SERVICE, [*names, "absent"]) is None
+    assert cache.lookup_all(SERVICE, [*names, "absent"]) is None
     stamps.now += 1
-    assert cache.look_all(SERVICE, names) is None
+    assert cache.lookup_all(SERVICE, names) is None
     cache.close()

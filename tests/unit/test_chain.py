@@ -13,7 +13,7 @@ from factorywager.errors import LockedError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.stores.chain import TriedStore, first
+from factorywager.stores.chain import TriedStore, find_first
 from factorywager.stores.memory import MemoryStore
 
 REF = Ref("com.example.chain", "token")
@@ -40,7 +40,7 @@ class _Somewhere:
 def test_every_place_before_the_value_is_asked_once_and_remembered(answers: list[str]) -> None:
     places = [_Somewhere(f"place {number}", answer) for number, answer in enumerate(answers)]
     tried: list[TriedStore] = []
-    found = run(first([(place.name, place) for place in places], _Somewhere.look, lambda error: True, tried))
+    found = run(find_first([(place.name, place) for place in places], _Somewhere.look, lambda error: True, tried))
     end = answers.index("has it") if "has it" in answers else len(answers)
     assert [place.asked for place in places] == [1] * min(end + 1, len(places)) + [0] * (len(places) - end - 1)
     assert (found is None) == (end == len(answers))

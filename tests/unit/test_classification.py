@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from factorywager.detection.indirect_values import instruction
-from factorywager.detection.tokens import TOKENS, Token, known
-from factorywager.formats.classification import judge, passwords_in_commands, suspect
+from factorywager.detection.indirect_values import describe_indirect_value
+from factorywager.detection.tokens import TOKENS, TokenKind, identify_token
+from factorywager.formats.classification import find_command_passwords, find_suspicion, judge_value
 
 LETTERS = (string.ascii_letters + string.digits) * 12
 HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
@@ -21,7 +21,7 @@ HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 @pytest.mark.parametrize("token", TOKENS, ids=lambda token: token.name)
 @settings(max_examples=2)  # of each of some 200 kinds, others in each run: making one takes up to 0.1 s
 @given(data=st.data())
-def test_every_shape_is_known_by_a_mark(token: Token, data: st.DataObject) -> None:
+def test_every_shape_is_known_by_a_mark(token: TokenKind, data: st.DataObject) -> None:
     shape = st.from_regex(re.compile(token.pattern, re.ASCII), fullmatch=True)
     # a value is known without the space around it, and only if it is no word with a weak mark
     value = data.draw(shape.filter(lambda text: text == text.strip() and token.is_match(text)))
@@ -29,8 +29,8 @@ def test_every_shape_is_known_by_a_mark(token: Token, data: st.DataObject) -> No
     found = re.search(token.expression.encode(), f" {value} ".encode())
     assert found is not None
     assert found[0] == value.encode()
-    assert known(f"prefix {value} suffix") is not None
-    assert suspect("whatever", value) is not None
+    assert identify_token(f"prefix {value} suffix") is not None
+    assert find_suspicion("whatever", value) is not None
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_every_shape_is_known_by_a_mark(token: Token, data: st.DataObject) -> No
     ],
 )
 def test_a_setting_about_a_secret_is_no_secret(name: str, value: str) -> None:
-    assert suspect(name, value) is None
+    assert find_suspicion(name, value) is None
 
 
 def test_names_are_distinct_and_revocations_are_sentences() -> None:
@@ -138,7 +138,7 @@ def test_names_are_distinct_and_revocations_are_sentences() -> None:
     ],
 )
 def test_secrets_are_proposed(key: str, value: str, reason: str) -> None:
-    suspicion = suspect(key, value)
+    suspicion = find_suspicion(key, value)
     assert suspicion is not None
     assert suspicion.reason == reason
 
@@ -228,7 +228,7 @@ def test_secrets_are_proposed(key: str, value: str, reason: str) -> None:
     ],
 )
 def test_configuration_is_left(key: str, value: str) -> None:
-    assert suspect(key, value) is None
+    assert find_suspicion(key, value) is None
 
 
 ELSEWHERE = (
@@ -309,7 +309,7 @@ ELSEWHERE = (
 @pytest.mark.parametrize("value", ELSEWHERE)
 def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
     for secret in (None, True):
-        judgement = judge("API_TOKEN", value, secret=secret)
+        judgement = judge_value("API_TOKEN", value, secret=secret)
         assert judgement.stays
         assert judgement.suspicion is None
         assert judgement.why_not
@@ -333,8 +333,8 @@ def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
     ],
 )
 def test_a_secret_is_no_instruction(value: str) -> None:
-    assert instruction(value) is None
-    assert judge("API_TOKEN", value).suspicion is not None
+    assert describe_indirect_value(value) is None
+    assert judge_value("API_TOKEN", value).suspicion is not None
 
 
 @pytest.mark.parametrize(
@@ -350,27 +350,27 @@ def test_a_secret_is_no_instruction(value: str) -> None:
     ],
 )
 def test_a_command_that_only_refers_to_a_secret_stays(value: str) -> None:
-    judgement = judge("healthcheck.test[1]", value)
+    judgement = judge_value("healthcheck.test[1]", value)
     assert judgement.suspicion is None
     assert judgement.stays == ("defaults-extra" not in value)
-    assert not list(passwords_in_commands(value))
-    assert judge("healthcheck.test[1]", "mysql -p'hunter-21' -e \"$QUERY\"").suspicion is not None
+    assert not list(find_command_passwords(value))
+    assert judge_value("healthcheck.test[1]", "mysql -p'hunter-21' -e \"$QUERY\"").suspicion is not None
 
 
 def test_what_the_format_knows_counts_before_the_name() -> None:
-    assert judge("https://me@git.example.com", "changeme", secret=True).suspicion is not None
-    assert judge("users.me.user.client-certificate-data", "bWFkZQ==", secret=False).suspicion is None
+    assert judge_value("https://me@git.example.com", "changeme", secret=True).suspicion is not None
+    assert judge_value("users.me.user.client-certificate-data", "bWFkZQ==", secret=False).suspicion is None
 
 
 @pytest.mark.parametrize("value", ["password", "secret", "postgres://app:password@db/app", "1234"])
 def test_an_example_holds_no_secret_but_the_same_value_may_be_one(value: str) -> None:
-    assert judge("PASSWORD", value, example=True).why_not == "a placeholder"
-    assert judge("PASSWORD", value).suspicion is not None
+    assert judge_value("PASSWORD", value, example=True).why_not == "a placeholder"
+    assert judge_value("PASSWORD", value).suspicion is not None
 
 
 @given(st.text(), st.text(max_size=2000))
 def test_anything_may_be_asked(key: str, value: str) -> None:
-    suspicion = suspect(key, value)
+    suspicion = find_suspicion(key, value)
     assert suspicion is None or (suspicion.reason and len(suspicion.reason) < 40)
 
 
@@ -382,7 +382,7 @@ def test_anything_may_be_asked(key: str, value: str) -> None:
 def test_a_long_value_takes_linear_time(piece: str) -> None:
     """1 MB, the longest file there may be: quadratic time would be minutes."""
     began = time.process_time()
-    suspect("X", piece * (1_000_000 // len(piece)))
+    find_suspicion("X", piece * (1_000_000 // len(piece)))
     assert time.process_time() - began < 20
 
 
@@ -402,7 +402,7 @@ def test_a_long_value_takes_linear_time(piece: str) -> None:
     ],
 )
 def test_a_webhook_with_its_key_in_the_path_is_a_secret(url: str) -> None:
-    assert suspect("TARGET_URL", url) is not None
+    assert find_suspicion("TARGET_URL", url) is not None
 
 
 @pytest.mark.parametrize(
@@ -418,4 +418,4 @@ def test_a_webhook_with_its_key_in_the_path_is_a_secret(url: str) -> None:
     ],
 )
 def test_a_webhook_without_a_key_is_a_setting(url: str) -> None:
-    assert suspect("TARGET_URL", url) is None
+    assert find_suspicion("TARGET_URL", url) is None

@@ -411,13 +411,13 @@ def test_what_a_canceled_task_has_left_behind_ends_first() -> None:
         yield Work(lambda: begun.set() or answered.wait(PATIENCE), Deadline(PATIENCE))
 
     async def work() -> None:
-        late.share()
-        task = asyncio.ensure_future(asynchronous.run(wait()))  # in a context of its own, as those of `Together`
+        late.get_abandoned_calls()
+        task = asyncio.ensure_future(asynchronous.run(wait()))  # in a context of its own, as those of `Gather`
         await asyncio.to_thread(begun.wait, PATIENCE)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
-        late.once_ended(lambda: ended.append(True))
+        late.run_after_abandoned_calls(lambda: ended.append(True))
 
     asyncio.run(work())
     assert ended == []

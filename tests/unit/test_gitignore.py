@@ -26,7 +26,7 @@ def _ours(text: bytes, path: str) -> bool:
     if is_directory:
         parts.pop()
     for depth in range(1, len(parts) + 1):
-        rule = rules.deciding(parts[:depth], depth < len(parts) or is_directory)
+        rule = rules.find_last_match(parts[:depth], depth < len(parts) or is_directory)
         if rule is not None and not rule.negated:
             return True
     return False
@@ -147,4 +147,4 @@ def test_no_rule_takes_for_ever(rule: str) -> None:
     """With expressions that try their stars again, each of these takes longer than the universe has."""
     rules = IgnoreRules(rule.encode())
     for path in ("a" * 255, "/".join("a" * 1000), "/".join(["a" * 255] * 15)):
-        assert rules.deciding(path.encode().split(b"/"), False) is None
+        assert rules.find_last_match(path.encode().split(b"/"), False) is None

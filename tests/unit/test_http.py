@@ -1,4 +1,4 @@
-"""`Http` against servers on loopback that do what servers should not; on a thread and in asyncio."""
+"""`HttpRequest` against servers on loopback that do what servers should not; on a thread and in asyncio."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from factorywager.errors import (
 from factorywager.flow import Deadline, asynchronous, blocking
 from factorywager.transports import sockets
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.http import Client, Http
+from factorywager.transports.http import HttpClient, HttpRequest
 from harness.forks import fork, status_of
 from harness.process import eventually
 from harness.timing import GRACE, under
@@ -31,10 +31,10 @@ from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, Authority, Scrip
 # --- replies ------------------------------------------------------------------------------------------
 
 
-def test_a_request_and_its_reply(serve, client: Client, drive) -> None:
+def test_a_request_and_its_reply(serve, client: HttpClient, drive) -> None:
     server = serve(says(OK))
     body = bytearray(SECRET.encode())
-    request = Http(
+    request = HttpRequest(
         client, "POST", f"{server.url}/v1/a%20b?list=true", Deadline(AMPLE), headers={"X-Token": SECRET}, body=body
     )
     reply = drive(request)
@@ -59,18 +59,18 @@ def test_a_request_and_its_reply(serve, client: Client, drive) -> None:
     ],
     ids=["chunked", "chunked, with more", "until the end", "1.0, with bare line ends", "100", "102 and 103"],
 )
-def test_other_ways_to_send_it(serve, client: Client, drive, reply: bytes) -> None:
+def test_other_ways_to_send_it(serve, client: HttpClient, drive, reply: bytes) -> None:
     server = serve(once(reply))
     assert bytes(drive(get(client, server.url)).body) == b"hello"
 
 
-def test_fields_that_are_repeated_or_go_on(serve, client: Client, drive) -> None:
+def test_fields_that_are_repeated_or_go_on(serve, client: HttpClient, drive) -> None:
     fields = b"A: 1\r\nB: 2,\r\n  3\r\na:4\r\nContent-Length: 0\r\n\r\n"
     headers = drive(get(client, serve(says(b"HTTP/1.1 200 OK\r\n" + fields)).url)).headers
     assert (headers["A"], headers["b"], headers.get("C")) == ("1, 4", "2, 3", "")
 
 
-def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: Client, drive) -> None:
+def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: HttpClient, drive) -> None:
     other = serve(says(OK))
     moved = f"HTTP/1.1 307 Temporary Redirect\r\nLocation: {other.url}/\r\nContent-Length: 0\r\n\r\n"
     reply = drive(get(client, serve(says(moved.encode())).url))
@@ -79,22 +79,22 @@ def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: Client, driv
 
 
 def test_a_program_that_debugs_its_own_requests_shows_none_of_ours(
-    serve, client: Client, drive, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+    serve, client: HttpClient, drive, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """As guides to `requests` say it: every connection then prints its headers on standard output."""
     monkeypatch.setattr(http.client.HTTPConnection, "debuglevel", 1)
-    request = Http(client, "GET", serve(says(OK)).url, Deadline(AMPLE), headers={"X-Token": SECRET})
+    request = HttpRequest(client, "GET", serve(says(OK)).url, Deadline(AMPLE), headers={"X-Token": SECRET})
     assert drive(request).status == 200
     assert capfd.readouterr().out == ""
 
 
-def test_a_compressed_body_is_left_as_it_came(serve, client: Client, drive) -> None:
+def test_a_compressed_body_is_left_as_it_came(serve, client: HttpClient, drive) -> None:
     server = serve(says(b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 3\r\n\r\n\x1f\x8b\x08"))
     assert bytes(drive(get(client, server.url)).body) == b"\x1f\x8b\x08"
     assert b"\r\nAccept-Encoding: identity\r\n" in server.requests[0]
 
 
-def test_no_proxy_comes_from_the_environment(serve, client: Client, drive, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_proxy_comes_from_the_environment(serve, client: HttpClient, drive, monkeypatch: pytest.MonkeyPatch) -> None:
     proxy = serve(says(OK))
     for name in ("http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"):
         monkeypatch.setenv(name, proxy.url)
@@ -125,29 +125,29 @@ def drips(server: list[WebServer], start: bytes, piece: bytes) -> Script:
     ],
     ids=["silence", "headers", "body", "chunks", "interim replies"],
 )
-def test_a_drip_ends_with_the_deadline(serve, client: Client, drive, start: bytes, piece: bytes) -> None:
+def test_a_drip_ends_with_the_deadline(serve, client: HttpClient, drive, start: bytes, piece: bytes) -> None:
     server: list[WebServer] = []
     server.append(serve(drips(server, start, piece)))
     with under(SHORT + GRACE):
         refused(DeadlineError, drive, get(client, server[0].url, SHORT))
 
 
-def test_a_server_that_reads_nothing(serve, client: Client, drive) -> None:
+def test_a_server_that_reads_nothing(serve, client: HttpClient, drive) -> None:
     """It accepts, by the kernel's backlog, and takes what the socket's buffers take."""
     listener = socket.create_server(("127.0.0.1", 0))
     url = f"http://127.0.0.1:{listener.getsockname()[1]}"
     with listener, under(SHORT + GRACE):
         body = bytearray(32 * 1024 * 1024)
-        refused(DeadlineError, drive, Http(client, "PUT", url, Deadline(SHORT), body=body))
+        refused(DeadlineError, drive, HttpRequest(client, "PUT", url, Deadline(SHORT), body=body))
 
 
-def test_a_handshake_that_does_not_begin(serve, client: Client, drive) -> None:
+def test_a_handshake_that_does_not_begin(serve, client: HttpClient, drive) -> None:
     listener = socket.create_server(("127.0.0.1", 0))
     with listener, under(SHORT + GRACE):
         refused(DeadlineError, drive, get(client, f"https://127.0.0.1:{listener.getsockname()[1]}", SHORT))
 
 
-def test_a_large_body(serve, client: Client, drive) -> None:
+def test_a_large_body(serve, client: HttpClient, drive) -> None:
     sent = 0
 
     def script(connection: socket.socket) -> None:
@@ -171,13 +171,13 @@ def test_a_large_body(serve, client: Client, drive) -> None:
     ],
     ids=["nothing", "in the headers", "in the body", "in a chunk"],
 )
-def test_a_connection_that_ends_early(serve, client: Client, drive, reply: bytes) -> None:
+def test_a_connection_that_ends_early(serve, client: HttpClient, drive, reply: bytes) -> None:
     server = serve(once(reply))
     refused(UnavailableError, drive, get(client, server.url))
     assert server.connections == 1  # nothing was tried again
 
 
-def test_a_connection_that_is_reset(serve, client: Client, drive) -> None:
+def test_a_connection_that_is_reset(serve, client: HttpClient, drive) -> None:
     def script(connection: socket.socket) -> None:
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n")
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -191,16 +191,21 @@ def test_a_connection_that_is_reset(serve, client: Client, drive) -> None:
     [(b"", UnavailableError), (CLOSE_NOTIFY, UnavailableError), (HANDSHAKE_FAILURE, PlatformError)],
     ids=["killed", "close_notify", "handshake_failure"],
 )
-def test_a_server_that_ends_during_the_handshake_may_be_asked_again(client: Client, drive, last: bytes, kind) -> None:
+def test_a_server_that_ends_during_the_handshake_may_be_asked_again(
+    client: HttpClient, drive, last: bytes, kind
+) -> None:
     """Unless it refuses.  A database's connection makes the same difference."""
     with ending(last) as port:
         of_http = refused(kind, drive, get(client, f"https://127.0.0.1:{port}"))
-        with closing(sockets.Stream("127.0.0.1", port, Deadline(AMPLE))) as stream, pytest.raises(kind) as of_stream:
+        with (
+            closing(sockets.SocketStream("127.0.0.1", port, Deadline(AMPLE))) as stream,
+            pytest.raises(kind) as of_stream,
+        ):
             stream.encrypt(TlsPolicy(TlsMode.REQUIRE))
     assert type(of_http) is type(of_stream.value) is kind
 
 
-def test_nobody_listens(client: Client, drive) -> None:
+def test_nobody_listens(client: HttpClient, drive) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     assert "refused" in refused(UnavailableError, drive, get(client, f"http://127.0.0.1:{port}")).message
@@ -220,20 +225,20 @@ def test_nobody_listens(client: Client, drive) -> None:
     ],
     ids=["SSH", "many fields", "a long field", "no field", "length", "two lengths", "a chunk's length", "a long chunk"],
 )
-def test_what_is_not_http(serve, client: Client, drive, reply: bytes) -> None:
+def test_what_is_not_http(serve, client: HttpClient, drive, reply: bytes) -> None:
     refused(PlatformError, drive, get(client, serve(once(reply)).url))
 
 
 @pytest.mark.parametrize("url", ["ftp://a/", "https:///a", "http://user:pw@a/", "http://a:b/", "http://a/#b", "a"])
-def test_urls_that_cannot_be_used(client: Client, url: str) -> None:
+def test_urls_that_cannot_be_used(client: HttpClient, url: str) -> None:
     with pytest.raises(ArgumentValueError):
         get(client, url)
 
 
 @pytest.mark.parametrize("header", [f"{SECRET}\r\nInjected: yes", f"{SECRET}\N{SNOWMAN}"])
-def test_a_header_that_cannot_be_sent(serve, client: Client, drive, header: str) -> None:
+def test_a_header_that_cannot_be_sent(serve, client: HttpClient, drive, header: str) -> None:
     server = serve(says(OK))
-    request = Http(client, "GET", server.url, Deadline(AMPLE), headers={"X-Token": header})
+    request = HttpRequest(client, "GET", server.url, Deadline(AMPLE), headers={"X-Token": header})
     refused(ArgumentValueError, drive, request)
     assert server.requests == []
 
@@ -245,7 +250,7 @@ def test_a_header_that_cannot_be_sent(serve, client: Client, drive, header: str)
 def test_one_connection_serves_many_requests(serve, drive, tmp_path: Path, tls: bool) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server() if tls else None)
-    client = Client(authorities=str(authority.file))
+    client = HttpClient(authorities=str(authority.file))
     for _ in range(3):
         assert drive(get(client, server.url)).status == 200
     assert server.connections == 1
@@ -255,7 +260,7 @@ def test_one_connection_serves_many_requests(serve, drive, tmp_path: Path, tls: 
     client.close()
 
 
-def test_a_kept_connection_that_the_server_closed(serve, client: Client, drive) -> None:
+def test_a_kept_connection_that_the_server_closed(serve, client: HttpClient, drive) -> None:
     server = serve(once(OK))
     drive(get(client, server.url))
     (idle,) = client._idle
@@ -264,7 +269,7 @@ def test_a_kept_connection_that_the_server_closed(serve, client: Client, drive) 
     assert server.connections == 2
 
 
-def test_a_reply_that_nobody_asked_for_is_not_taken_for_the_next_one(serve, client: Client, drive) -> None:
+def test_a_reply_that_nobody_asked_for_is_not_taken_for_the_next_one(serve, client: HttpClient, drive) -> None:
     first = threading.Event()
 
     def script(connection: socket.socket) -> None:
@@ -281,7 +286,7 @@ def test_a_reply_that_nobody_asked_for_is_not_taken_for_the_next_one(serve, clie
     assert server.connections == 2
 
 
-def test_a_forked_child_uses_no_connection_of_its_parent(serve, client: Client) -> None:
+def test_a_forked_child_uses_no_connection_of_its_parent(serve, client: HttpClient) -> None:
     server = serve(says(OK))
     blocking.run(flow(get(client, server.url)))
 
@@ -294,7 +299,7 @@ def test_a_forked_child_uses_no_connection_of_its_parent(serve, client: Client) 
     assert server.connections == 2
 
 
-def test_threads_share_a_client(serve, client: Client) -> None:
+def test_threads_share_a_client(serve, client: HttpClient) -> None:
     server = serve(says(OK))
     found: list[int] = []
 
@@ -311,7 +316,7 @@ def test_threads_share_a_client(serve, client: Client) -> None:
     assert server.connections <= 8
 
 
-def test_a_canceled_task_leaves_nothing_behind(serve, client: Client) -> None:
+def test_a_canceled_task_leaves_nothing_behind(serve, client: HttpClient) -> None:
     """The worker goes on until its own deadline; the loop does not wait for it, and the client stays usable."""
     asked = threading.Event()
     hold = threading.Event()

@@ -7,7 +7,13 @@ import random
 
 import pytest
 
-from factorywager.transports.http_message import EndedEarlyError, Head, Incoming, NotHttpError, TooLargeError
+from factorywager.transports.http_message import (
+    EndedEarlyError,
+    NotHttpError,
+    ReceiveBuffer,
+    ResponseHead,
+    TooLargeError,
+)
 
 h11 = pytest.importorskip("h11")
 pytestmark = pytest.mark.external
@@ -73,9 +79,9 @@ class Socket:
 
 
 def read_with_client(data: bytes, size: int = 4096) -> Response | None:
-    incoming = Incoming(Socket(data, size))
+    incoming = ReceiveBuffer(Socket(data, size))
     try:
-        head = Head(incoming)
+        head = ResponseHead(incoming)
         body = head.body(incoming, 1 << 20)
     except (NotHttpError, EndedEarlyError, TooLargeError):
         return None

@@ -8,7 +8,7 @@ import io
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.transports.http_message import Head, Incoming
+from factorywager.transports.http_message import ReceiveBuffer, ResponseHead
 
 _NAME = st.text("abzAZ09-_", min_size=1, max_size=8).map("X-{}".format)
 _VALUE = st.text("ab \t:;,=\x80é", max_size=12)
@@ -55,8 +55,8 @@ def test_a_reply_is_read_as_the_standard_library_does(
     data = end.join(lines).encode("latin-1") + sent
     theirs = http.client.HTTPResponse(Pieces(data, []))  # type: ignore[arg-type]
     theirs.begin()
-    incoming = Incoming(Pieces(data, sizes))
-    ours = Head(incoming)
+    incoming = ReceiveBuffer(Pieces(data, sizes))
+    ours = ResponseHead(incoming)
     assert ours.status == theirs.status
     for name, _ in fields:
         values = theirs.headers.get_all(name) or []

@@ -10,8 +10,8 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
 from factorywager.flow import blocking
-from factorywager.transports.http import Client
-from factorywager.transports.http_network import proxy_for
+from factorywager.transports.http import HttpClient
+from factorywager.transports.http_network import find_proxy
 from harness.proxy import Proxy
 from harness.web_request import OK, flow, get, says
 from harness.web_server import Authority, WebServer
@@ -41,7 +41,7 @@ def proxy(authority: Authority) -> Iterator[Proxy]:
     server.stop()
 
 
-def _read(client: Client, url: str) -> bytes:
+def _read(client: HttpClient, url: str) -> bytes:
     try:
         return bytes(blocking.run(flow(get(client, url))).body)
     finally:
@@ -51,7 +51,7 @@ def _read(client: Client, url: str) -> bytes:
 def test_the_environment_names_the_proxy(proxy: Proxy, authority: Authority, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", f"http://me:p%40ss@127.0.0.1:{proxy.port}")
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
-    assert _read(Client(), f"https://{HOST}/") == b"hello"
+    assert _read(HttpClient(), f"https://{HOST}/") == b"hello"
     assert (proxy.asked, proxy.accounts) == ([f"{HOST}:443"], ["me:p@ss"])
 
 
@@ -61,10 +61,10 @@ def test_authorities_of_the_environment(
 ) -> None:
     monkeypatch.setenv("https_proxy", f"127.0.0.1:{proxy.port}")
     with pytest.raises(PlatformError, match="not trusted") as caught:
-        _read(Client(), f"https://{HOST}/")
+        _read(HttpClient(), f"https://{HOST}/")
     assert "SSL_CERT_FILE" in caught.value.hint
     monkeypatch.setenv(variable, str(authority.file))
-    assert _read(Client(), f"https://{HOST}/") == b"hello"
+    assert _read(HttpClient(), f"https://{HOST}/") == b"hello"
 
 
 def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Authority, tmp_path: Path) -> None:
@@ -73,7 +73,7 @@ def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Autho
     (directory / "company.pem").write_bytes(authority.file.read_bytes())
     (directory / "README").write_text("made up")
     for authorities in (str(directory), authority.file.read_text()):
-        client = Client(authorities=authorities, proxy=("127.0.0.1", proxy.port))
+        client = HttpClient(authorities=authorities, proxy=("127.0.0.1", proxy.port))
         assert _read(client, f"https://{HOST}/") == b"hello"
 
 
@@ -82,7 +82,7 @@ def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyP
     proxy.status = status
     monkeypatch.setenv("HTTPS_PROXY", f"http://me:secret-of-mine@127.0.0.1:{proxy.port}")
     with pytest.raises(PlatformError, match=f"127.0.0.1:{proxy.port}.* {status}") as caught:
-        _read(Client(), f"https://{HOST}/")
+        _read(HttpClient(), f"https://{HOST}/")
     assert says in caught.value.hint
     assert "secret-of-mine" not in repr(caught.value)
 
@@ -104,32 +104,32 @@ def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyP
 def test_exceptions(monkeypatch: pytest.MonkeyPatch, exceptions: str, spared: bool) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", exceptions)
-    assert (proxy_for("Secrets.example", 443, thorough=True) is None) is spared
+    assert (find_proxy("Secrets.example", 443, thorough=True) is None) is spared
 
 
 def test_exceptions_that_are_addresses(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", "10.0.0.0/8,192.0.2.7,[2001:db8::1]:443")
     spared = ["10.1.2.3", "192.0.2.7", "2001:db8::1"]
-    assert [proxy_for(host, 443, thorough=True) for host in spared] == [None] * 3
-    assert proxy_for("192.0.2.8", 443, thorough=True) is not None
+    assert [find_proxy(host, 443, thorough=True) for host in spared] == [None] * 3
+    assert find_proxy("192.0.2.8", 443, thorough=True) is not None
 
 
 def test_this_machine_is_reached_as_the_service_s_own_program_does(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     for host in ("localhost", "127.0.0.1", "::1"):
-        assert proxy_for(host, 443, thorough=False) is None
-        assert proxy_for(host, 443, thorough=True) is not None
+        assert find_proxy(host, 443, thorough=False) is None
+        assert find_proxy(host, 443, thorough=True) is not None
 
 
 @pytest.mark.parametrize("url", ["socks5://127.0.0.1:1080", "https://proxy:3128"])
 def test_a_proxy_of_another_kind_is_refused(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
     monkeypatch.setenv("HTTPS_PROXY", url)
     with pytest.raises(ArgumentValueError, match="HTTPS_PROXY"):
-        proxy_for(HOST, 443, thorough=True)
+        find_proxy(HOST, 443, thorough=True)
     monkeypatch.delenv("HTTPS_PROXY")
     monkeypatch.setenv("ALL_PROXY", url)
-    assert proxy_for(HOST, 443, thorough=True) is None
+    assert find_proxy(HOST, 443, thorough=True) is None
 
 
 def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -138,5 +138,5 @@ def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.Monk
 
     monkeypatch.setattr("factorywager.transports.http_connection.dial", refuse)
     with pytest.raises(UnavailableError) as caught:
-        _read(Client(), f"https://{HOST}/")
+        _read(HttpClient(), f"https://{HOST}/")
     assert "HTTPS_PROXY" in caught.value.hint

@@ -1,4 +1,4 @@
-"""`Http` over TLS, and through a proxy, with an authority of the tests' own."""
+"""`HttpRequest` over TLS, and through a proxy, with an authority of the tests' own."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
 from factorywager.flow import blocking
-from factorywager.transports.http import Client
+from factorywager.transports.http import HttpClient
 from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
 from harness.web_server import Authority
 
@@ -18,7 +18,7 @@ from harness.web_server import Authority
 def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server())
-    client = Client(authorities=str(authority.file))
+    client = HttpClient(authorities=str(authority.file))
     assert drive(get(client, server.url)).status == 200
     client.close()
 
@@ -29,7 +29,7 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
     host, days = ("example.com", 1) if way == "another host" else ("127.0.0.1", -1 if way == "expired" else 1)
     server = serve(says(OK), authority.server(host, days=days))
     known = Authority(tmp_path, "another") if way == "unknown authority" else authority
-    error = refused(PlatformError, drive, get(Client(authorities=str(known.file)), server.url))
+    error = refused(PlatformError, drive, get(HttpClient(authorities=str(known.file)), server.url))
     assert error.message.startswith(f"the certificate of 127.0.0.1:{server.port} is not trusted: ")
     assert server.requests == []
 
@@ -37,33 +37,33 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
 def test_a_certificate_for_another_name_that_is_known(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server("bao.example"))
-    client = Client(authorities=str(authority.file), name="bao.example")
+    client = HttpClient(authorities=str(authority.file), name="bao.example")
     assert drive(get(client, server.url)).status == 200
     client.close()
 
 
-def test_the_systems_authorities_do_not_know_ours(serve, client: Client, drive, tmp_path: Path) -> None:
+def test_the_systems_authorities_do_not_know_ours(serve, client: HttpClient, drive, tmp_path: Path) -> None:
     refused(PlatformError, drive, get(client, serve(says(OK), Authority(tmp_path).server()).url))
 
 
 def test_a_client_certificate(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server(clients=True))
-    without = Client(authorities=str(authority.file))
+    without = HttpClient(authorities=str(authority.file))
     with pytest.raises((PlatformError, UnavailableError)):
         drive(get(without, server.url))
-    client = Client(authorities=str(authority.file), certificate=authority.issue("client"))
+    client = HttpClient(authorities=str(authority.file), certificate=authority.issue("client"))
     assert drive(get(client, server.url)).status == 200
     client.close()
 
 
-def test_certificate_files_that_are_not(client: Client, tmp_path: Path) -> None:
+def test_certificate_files_that_are_not(client: HttpClient, tmp_path: Path) -> None:
     for file in (tmp_path / "absent.pem", Path(__file__)):
         with pytest.raises(ArgumentValueError):
-            blocking.run(flow(get(Client(authorities=str(file)), "https://127.0.0.1:1")))
+            blocking.run(flow(get(HttpClient(authorities=str(file)), "https://127.0.0.1:1")))
 
 
-def test_plain_http_where_tls_is_due(client: Client, drive) -> None:
+def test_plain_http_where_tls_is_due(client: HttpClient, drive) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         thread = threading.Thread(target=lambda: listener.accept()[0].sendall(OK), daemon=True)
         thread.start()
@@ -84,7 +84,7 @@ def test_through_a_proxy_that_is_named(serve, drive, tmp_path: Path) -> None:
             _pump(connection, onwards)
 
     proxy = serve(connect)
-    client = Client(authorities=str(authority.file), proxy=("127.0.0.1", proxy.port))
+    client = HttpClient(authorities=str(authority.file), proxy=("127.0.0.1", proxy.port))
     assert drive(get(client, server.url)).status == 200
     client.close()
     (request,) = proxy.requests

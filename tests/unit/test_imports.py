@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.registry import module_of
+from factorywager.cli.registry import find_module_name
 from harness.stores import enter_bus
 
 pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
@@ -256,7 +256,7 @@ def test_commands_of_one_kind_import_one_list(env: dict[str, str], name: str) ->
     if name == "get-token":
         _imported(_command("store-token", "--service", SERVICE), **env)
     imported = _imported(_command(*argv), **env)
-    module = module_of(name).removeprefix("factorywager.")
+    module = find_module_name(name).removeprefix("factorywager.")
     own = _own(imported)
     assert module in own
     assert sorted(own - allowed - {module}) == []

@@ -65,17 +65,20 @@ def test_the_command_is_that_of_whom_the_environment_belongs_to(place: Path, own
     clone = place.parent / "the clone"
     clone.mkdir()
     _came(place, url=clone.as_uri(), dir_info={})
-    assert installation.with_extra("team") == f"{install} '{clone}[team]'"
+    assert installation.format_extra_hint("team") == f"{install} '{clone}[team]'"
     _came(place, url=clone.as_uri(), dir_info={"editable": True})
-    assert installation.with_extra("team") == f"{install} --editable '{clone}[team]'"
+    assert installation.format_extra_hint("team") == f"{install} --editable '{clone}[team]'"
     for login in ("user:made-up@", "made-up@", ""):
         _came(place, url=f"https://{login}example.com/a.git", vcs_info={"vcs": "git", "requested_revision": "v1"})
-        assert installation.with_extra("team") == f"{install} 'factorywager[team] @ git+https://example.com/a.git@v1'"
+        assert (
+            installation.format_extra_hint("team")
+            == f"{install} 'factorywager[team] @ git+https://example.com/a.git@v1'"
+        )
     _came(place, url="ssh://git@example.com/a.git", vcs_info={"vcs": "git"})
-    assert installation.with_extra("team") == f"{install} 'factorywager[team] @ git+ssh://git@example.com/a.git'"
+    assert installation.format_extra_hint("team") == f"{install} 'factorywager[team] @ git+ssh://git@example.com/a.git'"
     _came(place, url="https://example.com/a.zip", archive_info={}, subdirectory="python")
     assert (
-        installation.with_extra("team")
+        installation.format_extra_hint("team")
         == f"{install} 'factorywager[team] @ https://example.com/a.zip#subdirectory=python'"
     )
 
@@ -86,10 +89,10 @@ def test_the_command_is_that_of_whom_the_environment_belongs_to(place: Path, own
 def test_without_a_source_only_the_missing_packages_are_named(place: Path, said: str | None) -> None:
     if said is not None:
         (place / "direct_url.json").write_text(said)
-    assert installation.with_extra("scan") == f"{PIP} 'hyperscan>=0.9.1' 'zstandard>=0.23'"
+    assert installation.format_extra_hint("scan") == f"{PIP} 'hyperscan>=0.9.1' 'zstandard>=0.23'"
     (place.parent / "pipx_metadata.json").touch()
     expected = f"run: pipx inject {shlex.quote(place.parent.name)} 'pyrage>=1.2.1'"
-    assert installation.with_extra("team") == expected
+    assert installation.format_extra_hint("team") == expected
 
 
 def test_the_cli_extra_stands_for_those_that_it_includes(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -97,33 +100,35 @@ def test_the_cli_extra_stands_for_those_that_it_includes(place: Path, monkeypatc
     (place / "METADATA").write_text(f"{METADATA}{included}Requires-Dist: pykeepass; extra == 'keepass'\n")
     (place.parent / "uv-receipt.toml").touch()
     _came(place, url="https://example.com/a.whl", archive_info={})
-    monkeypatch.setattr(installation, "_is_there", lambda package: package != "pykeepass")
-    assert "'factorywager[cli,keepass] @ " in installation.with_extra("keepass")
+    monkeypatch.setattr(installation, "_is_installed", lambda package: package != "pykeepass")
+    assert "'factorywager[cli,keepass] @ " in installation.format_extra_hint("keepass")
 
 
 def test_pipx_and_uv_tool_get_the_extras_that_are_there_too(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """They make the environment anew."""
     (place.parent / "uv-receipt.toml").touch()
     _came(place, url="https://example.com/a.whl", archive_info={})
-    monkeypatch.setattr(installation, "_is_there", lambda package: package == "pyrage")
-    assert "'factorywager[scan,team] @ " in installation.with_extra("scan")
+    monkeypatch.setattr(installation, "_is_installed", lambda package: package == "pyrage")
+    assert "'factorywager[scan,team] @ " in installation.format_extra_hint("scan")
 
 
 def test_an_environment_without_pip_is_filled_by_uv(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_has_pip", lambda: False)
     python = shlex.quote(sys.executable)
-    assert installation.with_extra("team") == f"run: uv pip install --python {python} 'pyrage>=1.2.1'"
-    assert installation.replacing("apsw", "apsw-sqlite3mc") == (
+    assert installation.format_extra_hint("team") == f"run: uv pip install --python {python} 'pyrage>=1.2.1'"
+    assert installation.format_replace_hint("apsw", "apsw-sqlite3mc") == (
         f"run: uv pip uninstall --python {python} apsw; "
         f"uv pip install --python {python} --force-reinstall apsw-sqlite3mc"
     )
 
 
 def test_a_python_of_the_system_is_left_alone(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(installation, "_is_the_systems", lambda: True)
-    assert installation.with_extra("team") == "install pyrage with your system's package manager"
+    monkeypatch.setattr(installation, "_is_externally_managed", lambda: True)
+    assert installation.format_extra_hint("team") == "install pyrage with your system's package manager"
     _came(place, url="https://example.com/a.whl", archive_info={})
-    assert installation.with_extra("team") == "run: pipx install 'factorywager[team] @ https://example.com/a.whl'"
+    assert (
+        installation.format_extra_hint("team") == "run: pipx install 'factorywager[team] @ https://example.com/a.whl'"
+    )
 
 
 def test_no_text_names_the_package_alone() -> None:
@@ -135,7 +140,7 @@ def test_no_text_names_the_package_alone() -> None:
 
 
 def test_a_program_that_others_start_is_installed_from_the_same_source(place: Path) -> None:
-    assert installation.for_every_program() == "install factorywager with pipx or `uv tool install`"
+    assert installation.format_global_install_hint() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
     path = shlex.quote(f"{place.parent}[cli]")
-    assert installation.for_every_program() == f"run: pipx install {path}, or: uv tool install {path}"
+    assert installation.format_global_install_hint() == f"run: pipx install {path}, or: uv tool install {path}"

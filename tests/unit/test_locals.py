@@ -19,7 +19,7 @@ from factorywager.contrib.keyring import Keyring
 from factorywager.errors import CorruptError, UnavailableError, UnreadableWarning
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.formats.found import Found
+from factorywager.formats.found import FoundValue
 from factorywager.formats.registry import by_name
 from factorywager.stores.memory import MemoryStore
 
@@ -168,7 +168,7 @@ def test_nor_the_url_of_a_database_that_django_does_not_understand(
     assert _shown(error) == []
 
 
-def _read(raw: str) -> Flow[list[Found]]:
+def _read(raw: str) -> Flow[list[FoundValue]]:
     return by_name("pypirc").read(raw.encode(), "a file", {})
     yield
 

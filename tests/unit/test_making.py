@@ -57,7 +57,7 @@ def test_threads_get_one_value() -> None:
     assert set(got) == set(make.made)
     assert len(make.made) == 1
     assert facades[0].get("key") == make.made[0]
-    assert ("memory", Ref(SERVICE, "key")) not in making._turns
+    assert ("memory", Ref(SERVICE, "key")) not in making._creation_locks
 
 
 @pytest.mark.parametrize("function", ["__call__", "awaited"])
@@ -106,7 +106,7 @@ def test_if_one_fails_the_next_one_makes_it() -> None:
         return secrets.get_or_create("key", maker)
 
     assert kit.in_threads([first, second])[1:] == maker.made
-    assert ("memory", Ref(SERVICE, "key")) not in making._turns
+    assert ("memory", Ref(SERVICE, "key")) not in making._creation_locks
 
 
 def test_what_asks_for_itself_does_not_wait() -> None:

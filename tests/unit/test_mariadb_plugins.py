@@ -18,7 +18,7 @@ from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.rotation.wire.mariadb_plugins import PLUGINS
-from factorywager.rotation.wire.mariadb_session import MariaDB
+from factorywager.rotation.wire.mariadb_session import MariaDbSession
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.process import PATIENCE
 from harness.web_server import Authority
@@ -126,7 +126,7 @@ def _packet(number: int, body: bytes) -> bytes:
 
 def log_in(server: MySQL, password: str = "made-up", mode: TlsMode = TlsMode.PREFER) -> None:
     try:
-        with MariaDB("127.0.0.1", server.port, Login("app", password), TlsPolicy(mode), Deadline(PATIENCE)):
+        with MariaDbSession("127.0.0.1", server.port, Login("app", password), TlsPolicy(mode), Deadline(PATIENCE)):
             pass
     finally:
         server.stop()

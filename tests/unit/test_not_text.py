@@ -16,7 +16,7 @@ from factorywager import AsyncSecrets, Event, MemoryStore, Ref, Secret, Secrets,
 from factorywager.api import database
 from factorywager.errors import ArgumentValueError, CorruptError, ExpiredWarning, NotFoundError, UnreadableWarning
 from factorywager.flow.blocking import run
-from factorywager.model.several import Several
+from factorywager.model.several import PartialValues
 from factorywager.testing.caller import Caller
 
 SERVICE = "com.example.text"
@@ -83,7 +83,7 @@ def test_a_store_of_text_refuses_bytes_before_anything_is_written(verb: str) -> 
 
 
 def test_several_is_a_dict_of_what_can_be_read() -> None:
-    several: Several[str] = Several({"a": "1"}, {"b": CorruptError("damaged", name="b")})
+    several: PartialValues[str] = PartialValues({"a": "1"}, {"b": CorruptError("damaged", name="b")})
     assert several == {"a": "1"}
     assert list(several) == ["a"]
     assert len(several) == 1
@@ -100,7 +100,7 @@ def test_several_is_a_dict_of_what_can_be_read() -> None:
 
 
 def test_several_takes_an_unreadable_entry_for_absent_in_no_way() -> None:
-    for several in (made := Several({"a": "1"}, {"b": CorruptError("damaged", name="b")}), made.copy()):
+    for several in (made := PartialValues({"a": "1"}, {"b": CorruptError("damaged", name="b")}), made.copy()):
         assert "b" in several
         for ask in (several.get, several.pop, several.setdefault):
             with pytest.raises(CorruptError):

@@ -325,7 +325,7 @@ def test_a_write_that_another_process_has_kept_from_beginning_was_not_made(tmp_p
     store, other = VaultStore(tmp_path), VaultStore(tmp_path)
     for each in (store, other):
         blocking.run(Operations(each).set(TOKEN, _made()))
-    with other.access.lent(Deadline(None)) as opened, opened.engine.writing(), pytest.raises(DeadlineError) as caught:
+    with other.access.borrow(Deadline(None)) as opened, opened.engine.writing(), pytest.raises(DeadlineError) as caught:
         blocking.run(Operations(store, timeout=0.01).set(TOKEN, _made()))
     assert "may still" not in str(caught.value)
     store.close()

@@ -24,7 +24,7 @@ from factorywager.model import Ref
 from factorywager.model.operation import Verb
 from factorywager.operations import Operations
 from factorywager.testing import caller as kit
-from factorywager.vault_admin.vault import Vault
+from factorywager.vault_admin.vault import VaultOperations
 from harness.full_store import SERVICE, TOKEN, FullStore, Recorder, link
 
 # --- both facades ---------------------------------------------------------------------------------------
@@ -306,7 +306,7 @@ def test_what_is_done_to_the_vault_itself_passes_the_chain(tmp_path) -> None:
 
     recorder = Recorder()
     store = VaultStore(tmp_path / "vault")
-    vault = Vault(Operations(store, links=[recorder]))
+    vault = VaultOperations(Operations(store, links=[recorder]))
     blocking.run(vault.init(Mode.KEY_FILE, None))
     blocking.run(vault.rekey(None, None))
     assert blocking.run(vault.status()).exists
@@ -320,4 +320,4 @@ def _with_links(secrets: Secrets, store: FullStore, links: list[Any]) -> None:
     assert cache is not None
     secrets._operations = Operations(store, links=links, cache=cache)
     del secrets.get, secrets.get_many  # type: ignore[attr-defined]
-    secrets._look_first(cache)
+    secrets._install_cache_fast_path(cache)

@@ -8,7 +8,7 @@ from jeepney.wrappers import DBusAddress, new_signal
 
 from factorywager.model import Ref
 from factorywager.stores.secret_service.paths import KnownPaths
-from factorywager.stores.secret_service.states import ITEMS, Change, Item
+from factorywager.stores.secret_service.states import ITEM_TRANSITIONS, ItemEvent, ItemState
 from factorywager.transports.bus.wire.conversation import Router
 
 OWNER = ":1.1"
@@ -36,7 +36,7 @@ class Daemon:
         self.router.receive(message.serialise(self._serial))
 
     def remember(self, ref: Ref, path: str) -> None:
-        self.paths.remember(ref, path, self.paths.now)
+        self.paths.remember(ref, path, self.paths.position)
 
 
 @pytest.fixture
@@ -48,14 +48,14 @@ def daemon() -> Daemon:
 def test_any_change_ends_what_is_known_of_an_item(daemon: Daemon, member: str) -> None:
     daemon.remember(A, P)
     daemon.remember(B, Q)
-    before = daemon.paths.now
+    before = daemon.paths.position
     daemon.tell(member, P)
     assert daemon.paths.find(A) is None
     assert daemon.paths.ref(P) is None
     assert daemon.paths.find(B) == Q
-    assert daemon.paths.changed(P, before)
-    assert not daemon.paths.changed(Q, before)
-    assert not daemon.paths.changed(P, daemon.paths.now)
+    assert daemon.paths.has_changed(P, before)
+    assert not daemon.paths.has_changed(Q, before)
+    assert not daemon.paths.has_changed(P, daemon.paths.position)
     assert daemon.paths.unidentified == (set() if member == "ItemDeleted" else {P})
 
 
@@ -66,7 +66,7 @@ def test_nobody_else_is_believed(daemon: Daemon) -> None:
 
 
 def test_what_was_found_out_before_a_change_is_not_remembered(daemon: Daemon) -> None:
-    epoch = daemon.paths.now
+    epoch = daemon.paths.position
     daemon.tell("ItemChanged", Q)
     daemon.paths.remember(A, P, epoch)
     assert daemon.paths.find(A) is None
@@ -84,7 +84,7 @@ def test_an_entry_found_elsewhere_leaves_nothing_of_its_old_item(daemon: Daemon)
 def test_a_stranger_that_is_a_known_entry_makes_it_unknown(daemon: Daemon) -> None:
     daemon.remember(A, P)
     daemon.tell("ItemCreated", Q)
-    daemon.paths.identify([Q], [A], daemon.paths.now)
+    daemon.paths.identify([Q], [A], daemon.paths.position)
     assert daemon.paths.find(A) is None
     assert not daemon.paths.unidentified
 
@@ -92,14 +92,14 @@ def test_a_stranger_that_is_a_known_entry_makes_it_unknown(daemon: Daemon) -> No
 def test_a_stranger_that_is_another_entry_changes_nothing(daemon: Daemon) -> None:
     daemon.remember(A, P)
     daemon.tell("ItemCreated", Q)
-    daemon.paths.identify([Q], [B], daemon.paths.now)
+    daemon.paths.identify([Q], [B], daemon.paths.position)
     assert daemon.paths.find(A) == P
     assert not daemon.paths.unidentified
 
 
 def test_a_stranger_that_changes_while_it_is_asked_stays_one(daemon: Daemon) -> None:
     daemon.tell("ItemCreated", Q)
-    asked = daemon.paths.now
+    asked = daemon.paths.position
     daemon.tell("ItemChanged", Q)
     daemon.paths.identify([Q], [B], asked)
     assert daemon.paths.unidentified == {Q}
@@ -108,12 +108,12 @@ def test_a_stranger_that_changes_while_it_is_asked_stays_one(daemon: Daemon) -> 
 @pytest.mark.long
 def test_very_many_unidentified_end_everything_that_is_known(daemon: Daemon) -> None:
     daemon.remember(A, P)
-    before = daemon.paths.now
+    before = daemon.paths.position
     for number in range(10_000):
         daemon.tell("ItemCreated", f"{Q}{number}")
     assert daemon.paths.find(A) is None
     assert len(daemon.paths.unidentified) < 100
-    assert daemon.paths.changed(P, before)  # that it was not is no longer known
+    assert daemon.paths.has_changed(P, before)  # that it was not is no longer known
     assert len(daemon.paths._changes) < 10_000
 
 
@@ -129,20 +129,22 @@ STEPS = {
 ROUTES = {"unknown": [], "known": ["found"], "unidentified": ["signaled"]}
 
 
-@pytest.mark.parametrize(("item", "change"), [(item, change) for item, row in ITEMS.items() for change in row])
-def test_each_row_of_an_item(daemon: Daemon, item: Item, change: Change) -> None:
+@pytest.mark.parametrize(
+    ("item", "change"), [(item, change) for item, row in ITEM_TRANSITIONS.items() for change in row]
+)
+def test_each_row_of_an_item(daemon: Daemon, item: ItemState, change: ItemEvent) -> None:
     for step in [*ROUTES[item], change]:
         STEPS[step](daemon)
-    assert daemon.paths.state(P) == ITEMS[item][change]
+    assert daemon.paths.state(P) == ITEM_TRANSITIONS[item][change]
 
 
 def test_what_else_has_changed_is_known_by_position(daemon: Daemon) -> None:
     daemon.tell("ItemChanged", Q)
-    since = daemon.paths.now
+    since = daemon.paths.position
     daemon.tell("ItemCreated", P)
     assert daemon.paths.changed_only({P}, since)
     assert not daemon.paths.changed_only({P}, since - 1)
-    written = daemon.paths.now
+    written = daemon.paths.position
     daemon.paths.remember(A, P, written)
     assert daemon.paths.find(A) == P
     assert daemon.paths.state(P) == "known"

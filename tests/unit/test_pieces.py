@@ -1,4 +1,4 @@
-"""`in_pieces`: a computation that can be watched and canceled, and is closed on every path."""
+"""`run_in_slices`: a computation that can be watched and canceled, and is closed on every path."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from factorywager.flow import Flow, asynchronous
-from factorywager.flow.pieces import Steps, in_pieces
+from factorywager.flow.pieces import Steps, run_in_slices
 
 
 class _Count:
@@ -38,14 +38,14 @@ class _Count:
 @pytest.mark.parametrize("upto", [0, 1, 100_000])
 def test_it_returns_what_the_steps_return(upto: int, run: Callable[[Flow[Any]], Any]) -> None:
     count = _Count(upto)
-    assert run(in_pieces(count.steps(), lambda: None)) == upto
+    assert run(run_in_slices(count.steps(), lambda: None)) == upto
     assert count.closed == 1
 
 
 def test_an_error_of_a_step_is_raised_and_the_steps_are_closed(run: Callable[[Flow[Any]], Any]) -> None:
     count = _Count(3, LookupError("a step"))
     with pytest.raises(LookupError, match="a step"):
-        run(in_pieces(count.steps(), lambda: None))
+        run(run_in_slices(count.steps(), lambda: None))
     assert count.closed == 1
 
 
@@ -56,13 +56,13 @@ def test_an_error_of_the_callback_ends_it(run: Callable[[Flow[Any]], Any]) -> No
         raise LookupError("the callback")
 
     with pytest.raises(LookupError, match="the callback"):
-        run(in_pieces(count.steps(), fail))
+        run(run_in_slices(count.steps(), fail))
     assert count.closed == 1
 
 
 def test_asyncio_runs_steps_on_another_thread_and_the_callback_on_its_own() -> None:
     count, called = _Count(100_000), []
-    asyncio.run(asynchronous.run(in_pieces(count.steps(), lambda: called.append(threading.get_ident()))))
+    asyncio.run(asynchronous.run(run_in_slices(count.steps(), lambda: called.append(threading.get_ident()))))
     assert threading.get_ident() not in count.threads
     assert set(called) <= {threading.get_ident()}
 
@@ -84,7 +84,7 @@ def test_a_canceled_task_ends_after_the_step_that_runs_and_before_the_next() -> 
             log.append("closed")
 
     async def main() -> None:
-        task = asyncio.create_task(asynchronous.run(in_pieces(steps(), lambda: None)))
+        task = asyncio.create_task(asynchronous.run(run_in_slices(steps(), lambda: None)))
         await asyncio.to_thread(begun.wait, 60)
         task.cancel()
         asyncio.get_running_loop().call_later(0, go_on.set)  # the loop turns while the step is waited for
@@ -110,7 +110,7 @@ def test_a_task_canceled_twice_is_closed_all_the_same() -> None:
             closed.append(True)
 
     async def main() -> None:
-        task = asyncio.create_task(asynchronous.run(in_pieces(steps(), lambda: None)))
+        task = asyncio.create_task(asynchronous.run(run_in_slices(steps(), lambda: None)))
         await asyncio.to_thread(begun.wait, 60)
         task.cancel()
         await asyncio.sleep(0)
@@ -126,7 +126,7 @@ def test_a_task_canceled_twice_is_closed_all_the_same() -> None:
 
 def test_a_flow_that_is_dropped_closes_its_steps() -> None:
     count = _Count(1_000_000_000)
-    flow = in_pieces(count.steps(), lambda: None)
+    flow = run_in_slices(count.steps(), lambda: None)
     next(flow)
     flow.close()
     assert count.closed == 1
@@ -136,7 +136,7 @@ def test_steps_are_started_before_the_first_piece() -> None:
     count = _Count(1)
 
     async def main() -> None:
-        task = asyncio.create_task(asynchronous.run(in_pieces(count.steps(), lambda: None)))
+        task = asyncio.create_task(asynchronous.run(run_in_slices(count.steps(), lambda: None)))
         await asyncio.sleep(0)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):

@@ -31,7 +31,7 @@ from factorywager.flow.blocking import run
 from factorywager.flow.request import Deadline
 from factorywager.model import Ref
 from factorywager.model.home import default_home, user_home
-from factorywager.model.ref import typed
+from factorywager.model.ref import format_ref_arguments
 from factorywager.model.settings import may_prompt
 from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
@@ -226,8 +226,8 @@ def test_the_guide_s_variables_are_the_guide_s_service_s(
 
 
 def test_a_hint_can_be_typed() -> None:
-    assert typed(Ref("com.example", "-auth")) == "--service com.example -- -auth"
-    assert typed(Ref("my app", "a b")) == "--service 'my app' 'a b'"
+    assert format_ref_arguments(Ref("com.example", "-auth")) == "--service com.example -- -auth"
+    assert format_ref_arguments(Ref("my app", "a b")) == "--service 'my app' 'a b'"
     with pytest.raises(NotFoundError) as caught:
         HybridConfig(Secrets(MemoryStore()), service=SERVICE).resolve("-auth", "NOT_SET_HERE")
     assert f"fw set --service {SERVICE} -- -auth" in (caught.value.hint or "")
@@ -235,7 +235,7 @@ def test_a_hint_can_be_typed() -> None:
 
 def test_the_credentials_of_a_database_may_be_references() -> None:
     operations = Operations(MemoryStore())
-    given = database.Database("db.example", "5432", "me", Secret("fw://com.example.other/password"), "app")
+    given = database.DatabaseCredentials("db.example", "5432", "me", Secret("fw://com.example.other/password"), "app")
     run(database.store(operations, SERVICE, given))
     run(operations.set(Ref("com.example.other", "password"), Secret("made up")))
     assert run(database.load(operations, SERVICE)).url().reveal() == "postgresql://me:made%20up@db.example:5432/app"

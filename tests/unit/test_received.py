@@ -15,7 +15,7 @@ from factorywager.errors import PlatformError
 from factorywager.stores.secret_service import messages as api
 from factorywager.transports.bus.wire import conversation as dbus
 from factorywager.transports.bus.wire.conversation import Router
-from factorywager.transports.bus.wire.received import LARGEST_MESSAGE, Frames, Received
+from factorywager.transports.bus.wire.received import MAX_MESSAGE_SIZE, IncomingMessage, MessageFramer
 from harness.repeats import often
 
 SIGNATURE = "a{o(oayays)}"
@@ -41,10 +41,10 @@ def sealed(found: dict[str, tuple]) -> dict[str, tuple]:
     return {path: (iv, value) for path, (_, iv, value, _) in found.items()}
 
 
-def _read(message: Received) -> dict[str, tuple] | type[PlatformError]:
+def _read(message: IncomingMessage) -> dict[str, tuple] | type[PlatformError]:
     """What we make of a message."""
     try:
-        return api.secrets(message)
+        return api.parse_secrets(message)
     except PlatformError:
         return PlatformError
 
@@ -60,9 +60,9 @@ def _by_jeepney(raw: bytes) -> dict[str, tuple] | None:
         return None
 
 
-def _cut(data: bytes, sizes: Iterator[int]) -> list[Received]:
+def _cut(data: bytes, sizes: Iterator[int]) -> list[IncomingMessage]:
     """The messages in ``data`` as they come out when it comes in pieces."""
-    frames, found, begin = Frames(), [], 0
+    frames, found, begin = MessageFramer(), [], 0
     while begin < len(data):
         size = next(sizes)
         found.extend(frames.add(data[begin : begin + size]))
@@ -79,7 +79,7 @@ def _constant(size: int) -> Iterator[int]:
 @given(secrets, st.sampled_from(list(Endianness)))
 def test_valid_replies_are_read_as_jeepney_reads_them(found: dict[str, tuple], endianness: Endianness) -> None:
     raw = reply(found, endianness)
-    assert _read(Received(raw)) == _by_jeepney(raw) == sealed(found)
+    assert _read(IncomingMessage(raw)) == _by_jeepney(raw) == sealed(found)
 
 
 @pytest.mark.long
@@ -185,7 +185,7 @@ def test_any_bytes(data: bytes) -> None:
 def test_a_body_that_is_not_what_its_signature_says(found: dict[str, tuple], body: bytes) -> None:
     """The header is right, the lengths of header and body agree, and the body is anything."""
     raw = bytearray(reply(found))
-    start = Received(bytes(raw)).start
+    start = IncomingMessage(bytes(raw)).start
     raw[start:] = body
     raw[4:8] = struct.pack("<I", len(body))
     _judge(bytes(raw))
@@ -193,9 +193,9 @@ def test_a_body_that_is_not_what_its_signature_says(found: dict[str, tuple], bod
 
 def test_a_message_too_large_is_refused_before_it_has_come() -> None:
     raw = bytearray(reply({}))
-    raw[4:8] = struct.pack("<I", LARGEST_MESSAGE)
+    raw[4:8] = struct.pack("<I", MAX_MESSAGE_SIZE)
     with pytest.raises(PlatformError):
-        list(Frames().add(bytes(raw[:16])))
+        list(MessageFramer().add(bytes(raw[:16])))
 
 
 @pytest.mark.parametrize("signature", ["a{oo}", "s", "", "a{s(oayays)}"])
@@ -206,7 +206,7 @@ def test_a_reply_of_other_types_is_refused(signature: str) -> None:
         fields[HeaderFields.signature] = signature
     header = Header(Endianness.little, MessageType.method_return, MessageFlag.no_reply_expected, 1, -1, 1, fields)
     with pytest.raises(PlatformError):
-        api.secrets(Received(Message(header, bodies[signature]).serialise()))
+        api.parse_secrets(IncomingMessage(Message(header, bodies[signature]).serialise()))
 
 
 @pytest.mark.long
@@ -250,7 +250,7 @@ def test_one_secret_is_read_as_jeepney_reads_it(
 ) -> None:
     raw = _single((session, iv, value, content_type), endianness)
     _, its_iv, its_value, _ = Message.from_buffer(raw).body[0]
-    assert api.secret(Received(raw)) == (bytes(its_iv), bytes(its_value)) == (iv, value)
+    assert api.parse_secret(IncomingMessage(raw)) == (bytes(its_iv), bytes(its_value)) == (iv, value)
 
 
 @settings(max_examples=300)
@@ -258,10 +258,10 @@ def test_one_secret_is_read_as_jeepney_reads_it(
 def test_one_secret_of_any_bytes(body: bytes) -> None:
     """The header is right, and the body is anything: jeepney reads the same, or it is a `PlatformError`."""
     raw = bytearray(_single(("/", b"", b"", ""), Endianness.little))
-    raw[Received(bytes(raw)).start :] = body
+    raw[IncomingMessage(bytes(raw)).start :] = body
     raw[4:8] = struct.pack("<I", len(body))
     try:
-        read = api.secret(Received(bytes(raw)))
+        read = api.parse_secret(IncomingMessage(bytes(raw)))
     except PlatformError:
         return
     assert all(piece in body for piece in read)

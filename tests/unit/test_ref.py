@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from factorywager.api.arguments import read_name, read_names, read_ref, read_set, read_values
 from factorywager.errors import ArgumentError, ArgumentTypeError, ArgumentValueError
 from factorywager.model import Ref
-from factorywager.model.ref import EMPTY, HAS_NUL, NOT_UTF8, checked_name
-from factorywager.stores.conjur.names import variable_of
+from factorywager.model.ref import EMPTY, HAS_NUL, NOT_UTF8, validate_name
+from factorywager.stores.conjur.names import encode_variable_id
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def test_the_three_ways_to_ask_agree(service: str, name: str) -> None:
         ref = None
     assert Ref.possible(service, name) is (ref is not None)
     if ref is not None:
-        assert ref == (service, name) == (checked_name(service), read_name(name))
+        assert ref == (service, name) == (validate_name(service), read_name(name))
 
 
 class Entry(str, Enum):  # noqa: UP042 - a `StrEnum` is formatted as its text
@@ -54,7 +54,7 @@ class Entry(str, Enum):  # noqa: UP042 - a `StrEnum` is formatted as its text
 def test_a_member_of_an_enum_names_the_entry_of_its_text() -> None:
     """Stores and hints format names, and such a member is formatted as `Entry.NAME`."""
     ref = read_ref("get", Entry.SERVICE, Entry.NAME)
-    assert str(ref) == variable_of(ref) == "com.example.tool/api-token"
+    assert str(ref) == encode_variable_id(ref) == "com.example.tool/api-token"
     assert ref == read_set(Entry.SERVICE, Entry.NAME, "v", "local", False).ref
     assert f"{read_name(Entry.SERVICE)}" == "com.example.tool"
     for names in (read_names([Entry.NAME]), read_values({Entry.NAME: "v"})):

@@ -15,7 +15,7 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictE
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model import reference as references
-from factorywager.model.ref import listing
+from factorywager.model.ref import format_list_hint
 from factorywager.operations import Operations
 from factorywager.operations.follow import follow, read
 from factorywager.stores.memory import MemoryStore
@@ -26,7 +26,7 @@ _NAME = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0
 
 @given(_NAME, _NAME)
 def test_a_reference_comes_back(service: str, name: str) -> None:
-    text = references.written(Ref(service, name))
+    text = references.format_reference(Ref(service, name))
     assert text.isascii()
     assert references.is_reference(text)
     assert references.parse(text) == references.Reference(Ref(service, name))
@@ -44,7 +44,7 @@ def test_what_is_none_is_refused_and_not_repeated(text: str) -> None:
 @given(_NAME, _NAME)
 def test_what_is_written_holds_no_reserved_character(service: str, name: str) -> None:
     """So every file that `migrate --replace` has written is still read."""
-    text = references.written(Ref(service, name))
+    text = references.format_reference(Ref(service, name))
     assert not set("?#@") & set(text)
     assert re.fullmatch(r"fw://([A-Za-z0-9._~-]|%[0-9A-F]{2})+/([A-Za-z0-9._~-]|%[0-9A-F]{2})+", text)
 
@@ -53,7 +53,7 @@ def test_what_is_written_holds_no_reserved_character(service: str, name: str) ->
 def test_a_reserved_character_is_refused_wherever_it_stands(
     service: str, name: str, reserved: str, data: st.DataObject
 ) -> None:
-    text = references.written(Ref(service, name))
+    text = references.format_reference(Ref(service, name))
     at = data.draw(st.integers(len("fw://"), len(text)))
     if reserved == "@" and re.fullmatch("fw://[a-z0-9-]+", text[:at]) and text[at] != "/":
         assert references.parse(f"{text[:at]}@{text[at:]}").provider == text[5:at]
@@ -214,4 +214,6 @@ def test_circles_end(length: int) -> None:
 
 
 def test_the_hint_for_a_missing_entry_is_typed_as_it_stands() -> None:
-    assert listing("vault", Ref("a service", "x")).startswith("run `fw list --store vault --service 'a service'`")
+    assert format_list_hint("vault", Ref("a service", "x")).startswith(
+        "run `fw list --store vault --service 'a service'`"
+    )

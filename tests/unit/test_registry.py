@@ -16,11 +16,11 @@ from factorywager.health import doctor
 from factorywager.model import Ref, Secret
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
-from factorywager.stores.choice import Only, choice_of
+from factorywager.stores.choice import FixedChoice, as_choice
 from factorywager.stores.credential_manager.store import PERSIST
 from factorywager.stores.keychain.store import UNRESTRICTED
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.provider import NAMES, works_here
+from factorywager.stores.provider import NAMES, is_supported
 from factorywager.stores.registry import PROVIDERS, open_store
 from factorywager.stores.store import Option, Options, Terms
 
@@ -169,7 +169,7 @@ def test_an_unknown_name_lists_the_installed_ones_too(install: Install) -> None:
 
 def test_another_way_to_open_a_built_in_store() -> None:
     store = MemoryStore()
-    registry = PROVIDERS.replacing("vault", lambda settings: store)
+    registry = PROVIDERS.with_factory("vault", lambda settings: store)
     chosen = run(open_store(Settings.current(store="vault"), registry).choose(Operations(store).terms()))
     assert chosen is store
     assert registry.names() == PROVIDERS.names()
@@ -178,7 +178,7 @@ def test_another_way_to_open_a_built_in_store() -> None:
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32", "freebsd14"])
 def test_which_built_in_stores_work_where(platform: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", platform)
-    here = [provider.name for provider in PROVIDERS.built_in() if works_here(provider)]
+    here = [provider.name for provider in PROVIDERS.built_in() if is_supported(provider)]
     own = {"linux": ["secret-service"], "darwin": ["keychain"], "win32": ["credential-manager"]}.get(platform, [])
     remote = ["openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur", "k8s", "doppler", "infisical", "team"]
     assert here == [*own, "vault", *remote, "forwarded", "memory"]
@@ -189,11 +189,11 @@ def test_which_built_in_stores_work_where(platform: str, monkeypatch: pytest.Mon
 
 def test_a_store_is_a_choice_of_one() -> None:
     store = MemoryStore()
-    choice = choice_of(store)
-    assert isinstance(choice, Only)
+    choice = as_choice(store)
+    assert isinstance(choice, FixedChoice)
     assert choice.chosen is store
     assert run(choice.choose(Operations(choice).terms())) is store
-    assert choice_of(choice) is choice
+    assert as_choice(choice) is choice
     with Secrets(choice) as first, Secrets(choice) as second:
         first.set(*REF, "made-up")
         assert second.get(*REF) == "made-up"

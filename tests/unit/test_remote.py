@@ -1,4 +1,4 @@
-"""`stores.remote.each`: many requests to one server."""
+"""`stores.remote.map_names`: many requests to one server."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from factorywager.flow import Deadline, Flow, Work, asynchronous, late
-from factorywager.stores.remote import each
+from factorywager.stores.remote import map_names
 from factorywager.stores.store import Terms
 
 AMPLE = 60.0
@@ -18,7 +18,7 @@ NAMES = [str(number) for number in range(10)]
 @pytest.fixture(autouse=True)
 def near(monkeypatch: pytest.MonkeyPatch) -> None:
     """However slow this machine is."""
-    monkeypatch.setattr("factorywager.stores.remote._FAR", AMPLE)
+    monkeypatch.setattr("factorywager.stores.remote._PARALLEL_THRESHOLD", AMPLE)
 
 
 def terms() -> Terms:
@@ -29,7 +29,7 @@ def test_asyncio_has_one_thread_ask_a_near_server() -> None:
     def one(_name: str) -> Flow[int]:
         return (yield Work(threading.get_ident, terms().deadline))
 
-    first, *others = asyncio.run(asynchronous.run(each(NAMES, one, terms(), reads=True))).values()
+    first, *others = asyncio.run(asynchronous.run(map_names(NAMES, one, terms(), reads=True))).values()
     assert threading.get_ident() not in {first, *others}
     assert len({*others}) == 1
 
@@ -45,14 +45,14 @@ def test_a_canceled_task_asks_for_nothing_more() -> None:
             yield Work(lambda: goes_on.wait(AMPLE), terms().deadline)
 
     async def main() -> None:
-        late.share()
-        task = asyncio.create_task(asynchronous.run(each(NAMES, one, terms(), reads=True)))
+        late.get_abandoned_calls()
+        task = asyncio.create_task(asynchronous.run(map_names(NAMES, one, terms(), reads=True)))
         await asyncio.to_thread(waits.wait)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
         goes_on.set()
-        late.once_ended(ended.set)
+        late.run_after_abandoned_calls(ended.set)
         await asyncio.to_thread(ended.wait)
 
     asyncio.run(main())

@@ -19,7 +19,7 @@ def test_the_program_s_own_services_are_reserved(service: str) -> None:
 
 
 def test_a_throwaway_service_is_reserved_with_its_family() -> None:
-    first, second = reserved.throwaway(reserved.BENCH), reserved.throwaway(reserved.BENCH)
+    first, second = reserved.make_temporary_service(reserved.BENCH), reserved.make_temporary_service(reserved.BENCH)
     assert first != second
     assert all(map(reserved.is_reserved, (reserved.BENCH, first, f"{second}.more")))
 

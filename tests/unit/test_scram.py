@@ -16,7 +16,7 @@ SALT = b"W22ZaJ0SNY7soEsUEjb6gQ=="
 def begin_scram() -> tuple[PasswordProof, bytes]:
     """A login that has sent its first message, and its nonce."""
     proof = PasswordProof(Login("app", "made-up"), "db:5432", TlsPolicy(TlsMode.PREFER), None)
-    first = proof.answer(messages.WANTS_SASL.to_bytes(4) + b"SCRAM-SHA-256\0\0")
+    first = proof.answer(messages.AUTH_SASL.to_bytes(4) + b"SCRAM-SHA-256\0\0")
     return proof, first.rpartition(b"r=")[2]
 
 
@@ -25,13 +25,13 @@ def begin_scram() -> tuple[PasswordProof, bytes]:
 def test_a_wrong_signature(signature: bytes, challenged: bool) -> None:
     proof, nonce = begin_scram()
     if challenged:
-        proof.answer(messages.SASL_GOES_ON.to_bytes(4) + b"r=%sx,s=%s,i=4096" % (nonce, SALT))
+        proof.answer(messages.AUTH_SASL_CONTINUE.to_bytes(4) + b"r=%sx,s=%s,i=4096" % (nonce, SALT))
     with pytest.raises(AuthenticationError, match="may be an impostor"):
-        proof.answer(messages.SASL_ENDS.to_bytes(4) + signature)
+        proof.answer(messages.AUTH_SASL_FINAL.to_bytes(4) + signature)
     assert not proof.is_given
 
 
-@pytest.mark.parametrize("demand", [messages.DONE, messages.WANTS_PASSWORD, messages.WANTS_MD5])
+@pytest.mark.parametrize("demand", [messages.AUTH_OK, messages.AUTH_PASSWORD, messages.AUTH_MD5])
 def test_a_server_that_abandons_scram(demand: int) -> None:
     with pytest.raises(PlatformError, match="abandoned SCRAM"):
         begin_scram()[0].answer(demand.to_bytes(4))
@@ -43,4 +43,6 @@ def test_a_server_that_abandons_scram(demand: int) -> None:
 def test_a_malformed_challenge(challenge: bytes) -> None:
     proof, nonce = begin_scram()
     with pytest.raises(PlatformError, match="SCRAM"):
-        proof.answer(messages.SASL_GOES_ON.to_bytes(4) + challenge.replace(b"NONCE", nonce).replace(b"SALT", SALT))
+        proof.answer(
+            messages.AUTH_SASL_CONTINUE.to_bytes(4) + challenge.replace(b"NONCE", nonce).replace(b"SALT", SALT)
+        )

@@ -25,7 +25,7 @@ from factorywager.model.settings import (
     VAULT_PASSPHRASE_FILE,
     Origin,
     Settings,
-    describe,
+    describe_origin,
 )
 from factorywager.stores.provider import NAMES
 from harness.sources import ROOT as SOURCE
@@ -122,7 +122,7 @@ def test_a_facade_says_which_variable_is_wrong(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_every_origin_can_be_described() -> None:
-    assert len({describe(STORE, origin) for origin in ORIGINS}) == len(ORIGINS)
+    assert len({describe_origin(STORE, origin) for origin in ORIGINS}) == len(ORIGINS)
 
 
 def test_doctor_shows_where_each_value_comes_from_and_nothing_confidential() -> None:

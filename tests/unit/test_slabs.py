@@ -36,9 +36,9 @@ needs_linux = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="n
 def fresh(monkeypatch: pytest.MonkeyPatch) -> None:
     """No slots that other tests gave back."""
     gc.collect()
-    sizes = {size: slabs._Size(size.slot) for size in slabs._sizes}
+    sizes = {size: slabs._SizeClass(size.slot) for size in slabs._sizes}
     monkeypatch.setattr(slabs, "_sizes", [sizes[size] for size in slabs._sizes])
-    slabs._kept.clear()
+    slabs._quarantined.clear()
 
 
 def _written(text: bytes) -> LockedBuffer:
@@ -136,7 +136,7 @@ class SlotMachine(RuleBasedStateMachine):
         slots = [_slot(buffer) for buffer, _ in self.held]
         assert len(slots) == len(set(slots))
         for size in slabs._sizes:
-            for slab in size.offered:
+            for slab in size.available:
                 assert len(slab.free) == len(set(slab.free))
                 assert not {_slot(buffer) for buffer, _ in self.held} & {(id(slab), offset) for offset in slab.free}
 
@@ -239,7 +239,7 @@ def test_a_slab_that_nobody_uses_is_returned_and_one_stays_at_hand(fresh: None) 
     assert len(mappings) < 30
     buffers.clear()
     (size,) = {size for size in slabs._sizes if size.slot == 64}
-    assert len(size.offered) == 1
+    assert len(size.available) == 1
     first = LockedBuffer(64)
     slab = first._slab
     first.wipe()
@@ -266,7 +266,7 @@ def test_a_slot_is_used_again_right_after_a_lease(fresh: None) -> None:
     slot = _slot(secret._buffer)
     with secret.lease() as view:
         assert bytes(view) == b"needle"
-    assert not slabs._kept
+    assert not slabs._quarantined
     assert _slot(LockedBuffer(6)) == slot
 
 
@@ -363,7 +363,7 @@ def test_a_child_uses_none_of_its_parents_slots(fresh: None) -> None:
             _ = held.view
         assert not any(_bytes(held._slab, held._offset))
         held.wipe()
-        assert held._slab not in [slab for size in slabs._sizes for slab in size.offered]
+        assert held._slab not in [slab for size in slabs._sizes for slab in size.available]
 
     assert status_of(fork(child)) == 0
     assert bytes(held.view) == b"needle"
@@ -417,7 +417,7 @@ def _nothing_is_lost() -> None:
     """Every slab that is offered has all its slots back, each once."""
     slabs._sweep()
     for size in set(slabs._sizes):
-        for slab in size.offered:
+        for slab in size.available:
             assert sorted(slab.free) == list(range(0, slab.count * slab.slot, slab.slot))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.stores.surroundings import places
+from factorywager.stores.surroundings import match_host_environments
 
 _GRANTED = "[Session Bus Policy]\norg.freedesktop.secrets=talk\n"
 _WSL2 = "5.15.167.4-microsoft-standard-WSL2\n"
@@ -12,7 +12,7 @@ _SESSION = {"XDG_RUNTIME_DIR": "/run/user/1000", "DBUS_SESSION_BUS_ADDRESS": "un
 
 
 def _names(environ: dict[str, str], files: dict[str, str]) -> list[str]:
-    return [place.name for place in places(environ, files.get)]
+    return [place.name for place in match_host_environments(environ, files.get)]
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def _names(environ: dict[str, str], files: dict[str, str]) -> list[str]:
 def test_a_place_is_known_by_its_marks(
     environ: dict[str, str], files: dict[str, str], names: list[str], advice: str
 ) -> None:
-    found = places(environ, files.get)
+    found = match_host_environments(environ, files.get)
     assert [place.name for place in found] == names
     assert advice in (found[0].advice or "")
     assert found[0].where.split()[0] in ("in", "over")
@@ -68,5 +68,5 @@ def test_an_ordinary_session_is_no_such_place(environ: dict[str, str], files: di
 
 
 def test_a_flatpak_that_may_talk_to_the_secret_service_needs_nothing() -> None:
-    (place,) = places({}, {"/.flatpak-info": _GRANTED}.get)
+    (place,) = match_host_environments({}, {"/.flatpak-info": _GRANTED}.get)
     assert place.advice is None

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from factorywager.errors import ArgumentValueError
-from factorywager.matching.accesses import accesses
+from factorywager.matching.accesses import find_logins
 from factorywager.transports.database_tls.options import read_tls_policy
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 
@@ -86,5 +86,5 @@ def test_what_cannot_be_enforced_is_an_error_without_its_value(url: str) -> None
     ],
 )
 def test_the_tls_options_of_an_entry(text: str, options: dict[str, str]) -> None:
-    (access,) = accesses(text)
+    (access,) = find_logins(text)
     assert dict(access.tls_options) == options

@@ -12,7 +12,7 @@ import pytest
 from factorywager.errors import ConflictError, UnavailableError
 from factorywager.flow import Deadline, Inside, Lock
 from factorywager.flow.blocking import run
-from factorywager.flow.undivided import Undivided, undivided
+from factorywager.flow.undivided import ForkGuard, fork_guard
 from factorywager.model import Ref, Secret
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
@@ -32,7 +32,7 @@ def _terms(seconds: float = 10) -> Terms:
 
 
 def test_a_fork_waits_for_every_stretch_and_none_begins_meanwhile() -> None:
-    own = Undivided()
+    own = ForkGuard()
     inside, leave, forked, looked = (threading.Event() for _ in range(4))
     refused: list[bool] = []
 
@@ -73,7 +73,7 @@ def test_a_fork_within_its_own_thread_s_stretch_is_reported_in_the_child(tmp_pat
     with store.access.writing(Deadline(10)) as opened:
 
         def child() -> None:
-            assert undivided.broken
+            assert fork_guard.broken
             with pytest.raises(UnavailableError, match="before the fork"):
                 opened.engine.execute("select 1")
             with pytest.raises(UnavailableError, match="forked during a vault operation"):
@@ -81,7 +81,7 @@ def test_a_fork_within_its_own_thread_s_stretch_is_reported_in_the_child(tmp_pat
 
         assert status_of(fork(child)) == 0
         opened.entries.set(Ref("s", "n"), Secret("two"), None)
-    assert not undivided.broken
+    assert not fork_guard.broken
     value = run(store.get(Ref("s", "n"), _terms()))
     assert value is not None
     assert value.reveal() == "two"
@@ -114,14 +114,14 @@ def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) ->
         import sys; sys.path.insert(0, {str(tmp_path)!r})
         import builtins, os, signal, threading
         import factorywager.flow
-        from factorywager.flow.undivided import undivided
+        from factorywager.flow.undivided import fork_guard
         sys.modules.pop("zoneinfo", None)
         builtins.begun, builtins.go_on = threading.Event(), threading.Event()
         def work(): import zoneinfo
         thread = threading.Thread(target=work); thread.start()
         builtins.begun.wait(60)
         def release():
-            while not undivided._forkers: pass
+            while not fork_guard._forkers: pass
             builtins.go_on.set()
         threading.Thread(target=release).start()
         child = os.fork()
@@ -187,8 +187,8 @@ def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path
 
 
 def test_a_stretch_that_does_not_end_delays_a_fork_for_a_while_only(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.flow.undivided._PATIENCE", 0.01)
-    own = Undivided()
+    monkeypatch.setattr("factorywager.flow.undivided._FORK_TIMEOUT", 0.01)
+    own = ForkGuard()
     inside, leave = threading.Event(), threading.Event()
 
     def stretch() -> None:
@@ -213,8 +213,8 @@ def test_a_stretch_that_does_not_end_delays_a_fork_for_a_while_only(monkeypatch:
 
 
 def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.flow.undivided._PATIENCE", 0.01)
-    own = Undivided()
+    monkeypatch.setattr("factorywager.flow.undivided._FORK_TIMEOUT", 0.01)
+    own = ForkGuard()
     own._forkers[-1] = True  # another thread's, which never takes it away
     assert not own.try_enter()
     assert own.enter()
@@ -232,12 +232,12 @@ def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
         # not `os.kill`, which looks for signals at once
         interrupt = functools.partial(ctypes.CDLL(None).kill, os.getpid(), int(signal.SIGINT))
         os.register_at_fork(before=interrupt)
-        from factorywager.flow.undivided import undivided
+        from factorywager.flow.undivided import fork_guard
         child = os.fork()
         if child == 0:
             os._exit(0)
         os.waitpid(child, 0)
-        print(len(undivided._forkers))
+        print(len(fork_guard._forkers))
         """,
         {"PATH": os.environ["PATH"]},
     )
@@ -245,7 +245,7 @@ def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
 
 
 def test_two_threads_may_fork_at_once_and_a_signal_handler_meanwhile() -> None:
-    own = Undivided()
+    own = ForkGuard()
     other = threading.Thread(target=own.before_fork)
     own.before_fork()
     other.start()

@@ -15,16 +15,16 @@ from jeepney.wrappers import DBusAddress, new_method_call
 
 from factorywager.errors import PlatformError
 from factorywager.transports.bus.wire import message as values
-from factorywager.transports.bus.wire.conversation import LARGEST_UNTAKEN, MOST_UNTAKEN, Router
+from factorywager.transports.bus.wire.conversation import MAX_QUEUED_BYTES, MAX_QUEUED_SIGNALS, Router
 from factorywager.transports.bus.wire.message import (
-    DEEPEST,
-    LARGEST_BODY,
-    MOST_VALUES,
+    MAX_BODY_SIZE,
+    MAX_DEPTH,
+    MAX_VALUES,
     MethodCall,
-    marshalled_paths,
-    types_of,
+    marshal_paths,
+    parse_type_signature,
 )
-from factorywager.transports.bus.wire.received import LARGEST_HEADER, Frames, Received
+from factorywager.transports.bus.wire.received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
 from harness.repeats import often
 
 MEBIBYTE = 1 << 20
@@ -108,7 +108,7 @@ def _raw(signature: bytes, body: bytes, kind: int = 2) -> bytes:
 @given(st.integers(min_value=0))
 def test_what_jeepney_writes_is_read(seed: int) -> None:
     raw, body = _message(random.Random(seed))
-    assert Received(raw).body == body == Message.from_buffer(raw).body
+    assert IncomingMessage(raw).body == body == Message.from_buffer(raw).body
 
 
 @given(st.integers(min_value=0), st.integers(1, 2**32 - 1))
@@ -142,7 +142,7 @@ def _damage(inputs: int, seed: int) -> None:
                 lie = chance.choice([0, 1, 8, 0x7FFFFFFF, 0xFFFFFFFF, 0x4000001, chance.randrange(1 << 12)])
                 raw[at & ~3 : (at & ~3) + 4] = struct.pack("<I", lie)
         try:
-            for message in Frames().add(bytes(raw)):
+            for message in MessageFramer().add(bytes(raw)):
                 assert isinstance(message.body, tuple)
         except PlatformError:
             pass
@@ -168,11 +168,11 @@ def test_fifty_thousand_damaged_values() -> None:
     "signature",
     ["()", "a()", "a(())", "(", "a", ")", "{sv}", "a{s}", "a{vs}", "a{sss}", "a{(s)s}", "h", "z", "\0", "\xff"]
     + [letter * 300 for letter in "a(y"]
-    + ["(" * 100 + "s" + ")" * 100, "a" * (DEEPEST + 2) + "y"],
+    + ["(" * 100 + "s" + ")" * 100, "a" * (MAX_DEPTH + 2) + "y"],
 )
 def test_what_is_no_signature(signature: str) -> None:
     with pytest.raises((ValueError, LookupError)):
-        types_of(signature)
+        parse_type_signature(signature)
 
 
 def _nested_variants(depth: int) -> bytes:
@@ -193,15 +193,15 @@ _HOSTILE = {
     "many empty arrays": (b"aas", struct.pack("<I", 15 * MEBIBYTE) + bytes(15 * MEBIBYTE)),
     "many empty texts": (b"ag", struct.pack("<I", 15 * MEBIBYTE) + bytes(15 * MEBIBYTE)),
     "many structs in structs": (b"a" + _NESTED, struct.pack("<II", 15 * MEBIBYTE, 0) + bytes(15 * MEBIBYTE)),
-    "a body larger than is due": (b"ay", struct.pack("<I", LARGEST_BODY) + bytes(LARGEST_BODY)),
+    "a body larger than is due": (b"ay", struct.pack("<I", MAX_BODY_SIZE) + bytes(MAX_BODY_SIZE)),
 }
 
 
 @pytest.mark.parametrize("name", _HOSTILE)
 def test_what_is_built_to_hurt_is_refused(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(values, "MOST_VALUES", 10_000)  # a million take seconds
+    monkeypatch.setattr(values, "MAX_VALUES", 10_000)  # a million take seconds
     with pytest.raises(PlatformError):
-        _ = Received(_raw(*_HOSTILE[name])).body
+        _ = IncomingMessage(_raw(*_HOSTILE[name])).body
 
 
 @pytest.mark.long
@@ -210,7 +210,7 @@ def test_a_million_values_take_little_memory() -> None:
     tracemalloc.start(1)
     try:
         with pytest.raises(PlatformError):
-            _ = Received(raw).body
+            _ = IncomingMessage(raw).body
         assert tracemalloc.get_traced_memory()[1] < MOST_MEBIBYTES * MEBIBYTE
     finally:
         tracemalloc.stop()
@@ -218,15 +218,15 @@ def test_a_million_values_take_little_memory() -> None:
 
 def test_a_hundred_thousand_paths_are_due() -> None:
     paths = [f"/org/freedesktop/secrets/collection/login/{number}" for number in range(100_000)]
-    body = marshalled_paths(paths, "/")
-    assert len(body) < LARGEST_BODY
-    assert len(paths) < MOST_VALUES
-    assert Received(_raw(b"aoo", body)).body == (paths, "/")
+    body = marshal_paths(paths, "/")
+    assert len(body) < MAX_BODY_SIZE
+    assert len(paths) < MAX_VALUES
+    assert IncomingMessage(_raw(b"aoo", body)).body == (paths, "/")
 
 
 def test_a_header_too_large_is_refused_before_it_has_come() -> None:
     with pytest.raises(PlatformError, match="header"):
-        list(Frames().add(struct.pack("<cBBBIII", b"l", 2, 0, 1, 0, 1, LARGEST_HEADER + 1)))
+        list(MessageFramer().add(struct.pack("<cBBBIII", b"l", 2, 0, 1, 0, 1, MAX_HEADER_SIZE + 1)))
 
 
 @pytest.mark.parametrize("size", [0, MEBIBYTE])
@@ -234,7 +234,7 @@ def test_signals_that_nobody_takes_end_the_connection(size: int) -> None:
     router = Router()
     subscription = router.subscribe(lambda signal: True)
     signal = _raw(b"ay", struct.pack("<I", size) + bytes(size), kind=4)
-    fitting = MOST_UNTAKEN if not size else LARGEST_UNTAKEN // len(signal)
+    fitting = MAX_QUEUED_SIGNALS if not size else MAX_QUEUED_BYTES // len(signal)
     for _ in range(fitting):
         router.receive(signal)
     subscription.take()

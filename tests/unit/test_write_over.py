@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports.files.writing import write_over
+from factorywager.transports.files.writing import write_atomically
 
 
 def test_a_bare_name_is_of_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for data in (b"one", b"two"):
-        write_over("name", data, 0o600)
+        write_atomically("name", data, 0o600)
         assert (tmp_path / "name").read_bytes() == data
     assert [path.name for path in tmp_path.iterdir()] == ["name"]
 
@@ -26,6 +26,6 @@ def test_who_is_killed_while_he_writes_leaves_no_values(monkeypatch: pytest.Monk
     sync = os.fsync
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:  # a tmpfs has such files, whatever /tmp is
         monkeypatch.setattr(os, "fsync", lambda descriptor: (names.append(os.listdir(directory)), sync(descriptor)))
-        write_over(f"{directory}/name", b"made-up", 0o600)
+        write_atomically(f"{directory}/name", b"made-up", 0o600)
         assert Path(directory, "name").read_bytes() == b"made-up"
     assert names == [[], ["name"]]  # the second one is the directory's

@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.errors import CorruptError
 from factorywager.project.needs.env_reads.compose import uses
-from factorywager.project.needs.usage import uses_in
+from factorywager.project.needs.usage import find_reads_in_file
 from formats.compose import INSTALL, PROGRAM
 from harness.command_line import CommandLine
 
@@ -166,7 +166,7 @@ def _compare(directory: Path) -> None:
     done = _configure(directory)
     assert done.returncode == 0, done.stderr
     taken = {name for name in _NAMES if f"from-{name}" in done.stdout}
-    assert {use.name for use in uses_in(str(directory / "compose.yaml"))} == taken
+    assert {use.name for use in find_reads_in_file(str(directory / "compose.yaml"))} == taken
 
 
 @pytest.mark.external
@@ -189,7 +189,7 @@ def test_yaml_that_compose_rejects_is_rejected(tmp_path: Path, case: str) -> Non
     (tmp_path / "compose.yaml").write_text(_INVALID[case])
     assert _configure(tmp_path).returncode != 0
     with pytest.raises(CorruptError, match=r"compose\.yaml, line \d"):
-        list(uses_in(str(tmp_path / "compose.yaml")))
+        list(find_reads_in_file(str(tmp_path / "compose.yaml")))
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.needs.env_reads.languages import reader
-from factorywager.project.needs.env_reads.use import is_surrounding
+from factorywager.project.needs.env_reads.languages import find_reader
+from factorywager.project.needs.env_reads.use import is_ambient_variable
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -305,13 +305,13 @@ OTHERS = {
 
 
 def _uses(file: str, text: str) -> dict[str, tuple[int, bool]]:
-    read = reader(file, text[:100])
+    read = find_reader(file, text[:100])
     assert read is not None
     return {use.name: (use.line, use.optional) for use in read(text)}
 
 
 def test_python() -> None:
-    read = reader("x.py", "")
+    read = find_reader("x.py", "")
     assert read is not None
     assert {use.name: (use.line, use.optional, use.type) for use in read(PYTHON)} == PYTHON_USES
 
@@ -360,16 +360,16 @@ def test_a_text_that_is_no_program_has_no_uses(file: str, text: str) -> None:
 
 
 def test_a_text_has_no_reader() -> None:
-    assert reader("README.md", "os.environ['X']") is None
-    assert reader("data", "plain") is None
+    assert find_reader("README.md", "os.environ['X']") is None
+    assert find_reader("data", "plain") is None
 
 
 def test_the_systems_variables_are_nobodys_to_declare() -> None:
-    assert is_surrounding("HOME")
-    assert is_surrounding("GITHUB_SHA")
-    assert is_surrounding("BASH_SOURCE")
-    assert not is_surrounding("GITHUB_TOKEN")
-    assert not is_surrounding("DATABASE_URL")
+    assert is_ambient_variable("HOME")
+    assert is_ambient_variable("GITHUB_SHA")
+    assert is_ambient_variable("BASH_SOURCE")
+    assert not is_ambient_variable("GITHUB_TOKEN")
+    assert not is_ambient_variable("DATABASE_URL")
 
 
 _NESTED = """

@@ -15,11 +15,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.history.archive import Archive
+from factorywager.history.archive import HistoryArchive
 from factorywager.ledger.sealed import KeyStore
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
-from factorywager.offline.copies import ServerCopy
+from factorywager.offline.copies import OfflineCache
 from factorywager.operations import Operations
 from factorywager.transports.keyctl import keyctl
 from harness.command_line import CommandLine
@@ -67,10 +67,10 @@ class Household:
         operations = Operations(store)
         for name, value in VALUES.items():
             run(operations.set(Ref(SERVICE, name), Secret(value)))
-        archive = Archive(records_home("history", "vault"), KeyStore(operations))
+        archive = HistoryArchive(records_home("history", "vault"), KeyStore(operations))
         run(archive.keep(SERVICE, {"former": Secret("made-up")}, terms()))
         store.close()
-        copy = ServerCopy("openbao", "https://bao.example.com", terms())
+        copy = OfflineCache("openbao", "https://bao.example.com", terms())
         run(copy.forget(None, (), terms()))
         self._do("set token")
         self._do("rotate token --driver generated")

@@ -29,7 +29,7 @@ from factorywager.flow import Deadline
 from factorywager.model import Ref
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.vault import pages, salvage
-from factorywager.stores.vault.entries import Entries
+from factorywager.stores.vault.entries import VaultEntries
 from harness.repeats import often
 from vault.workshop import SERVICE, VaultStore, admin, database, key_file, problems, put, read, run, terms
 
@@ -227,10 +227,10 @@ def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
 ) -> None:
     """Each takes a tenth of a second or more: minutes for a file of some megabytes."""
     original = database(pristine).read_bytes()
-    assert len(original) > 3 * pages.PAGE
+    assert len(original) > 3 * pages.PAGE_SIZE
     database(pristine).write_bytes(original[:24] + random.randbytes(len(original) - 24))  # the head is not encrypted
     guessed = []
-    monkeypatch.setattr(pages, "_with_nonce", lambda text, tag, number, key: guessed.append(number))
+    monkeypatch.setattr(pages, "_guess_nonce", lambda text, tag, number, key: guessed.append(number))
     with contextlib.closing(VaultStore(pristine)) as store, pytest.raises(CorruptError):
         read(store, "entry-0")
     assert guessed == [1, 2, 3]
@@ -238,9 +238,9 @@ def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
 
 def test_mending_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     tried = []
-    monkeypatch.setattr(salvage, "mended", lambda raw, number, key, guess: tried.append(number))
+    monkeypatch.setattr(salvage, "repair_page", lambda raw, number, key, guess: tried.append(number))
     monkeypatch.setattr(Deadline, "passed", property(lambda self: len(tried) >= 2))
-    assert not salvage.mend(str(database(pristine)), LockedBuffer(32), Deadline(60))
+    assert not salvage.repair_pages(str(database(pristine)), LockedBuffer(32), Deadline(60))
     assert tried == [1, 2]
 
 
@@ -329,8 +329,8 @@ def test_one_damaged_value_costs_only_itself(pristine: Path, tmp_path: Path) -> 
             run(secrets.operations.get_many(SERVICE))  # for what must not take it for absent
 
 
-def _damage(name: str) -> Callable[[Entries], None]:
-    def act(entries: Entries) -> None:
+def _damage(name: str) -> Callable[[VaultEntries], None]:
+    def act(entries: VaultEntries) -> None:
         entries._engine.execute("update versions set sealed = zeroblob(60) where name = ?", (name,))
 
     return act
@@ -342,7 +342,7 @@ def test_a_date_that_an_earlier_version_accepted_is_readable(tmp_path: Path, mic
     put(store, "dated", "made-up")
     put(store, "other", "made-up-too")
 
-    def act(entries: Entries) -> None:
+    def act(entries: VaultEntries) -> None:
         entries._engine.execute("update entries set expires = ? where name = 'dated'", (microseconds,))
 
     run(store.access.write(act, terms()))

@@ -25,7 +25,7 @@ from factorywager.errors import (
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.vault import generations, kernel_keyring
 from factorywager.stores.vault import wire as formats
-from factorywager.stores.vault.wire import Header, Mode, decode_header, encode_header
+from factorywager.stores.vault.wire import Mode, VaultHeader, decode_header, encode_header
 from harness.command_line import CommandLine
 from harness.process import eventually
 from vault.workshop import VaultStore, admin, ask, put, read, run, terms
@@ -41,7 +41,7 @@ def _private(path: Path, data: bytes) -> str:
     return str(path)
 
 
-def _header(home: Path) -> Header:
+def _header(home: Path) -> VaultHeader:
     return decode_header((home / "vault.header").read_bytes())
 
 

@@ -10,7 +10,7 @@ from factorywager.errors import CorruptError, UnavailableError
 from factorywager.model import Ref
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.vault import wire as formats
-from factorywager.stores.vault.wire import Argon2Cost, Header, Mode, Sealer
+from factorywager.stores.vault.wire import Argon2Cost, Mode, ValueCipher, VaultHeader
 
 identities = st.binary(min_size=16, max_size=16).map(bytes.hex)
 wrapped = st.binary(min_size=60, max_size=60)
@@ -26,9 +26,9 @@ free = {"key_file": st.just(""), "cost": st.just(Argon2Cost()), "salt": st.just(
 key_files = paths.map(lambda raw: raw.decode("utf-8", "surrogateescape"))
 salts = st.binary(min_size=16, max_size=16)
 headers = st.one_of(
-    st.builds(Header, identities, identities, st.just(Mode.SEALED), **free),
-    st.builds(Header, identities, identities, st.just(Mode.KEY_FILE), **{**free, "key_file": key_files}),
-    st.builds(Header, identities, identities, st.just(Mode.PASSPHRASE), **{**free, "cost": costs, "salt": salts}),
+    st.builds(VaultHeader, identities, identities, st.just(Mode.SEALED), **free),
+    st.builds(VaultHeader, identities, identities, st.just(Mode.KEY_FILE), **{**free, "key_file": key_files}),
+    st.builds(VaultHeader, identities, identities, st.just(Mode.PASSPHRASE), **{**free, "cost": costs, "salt": salts}),
 )
 names = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"), min_size=1)
 refs = st.builds(Ref, names, names)
@@ -41,12 +41,12 @@ def key(byte: int) -> LockedBuffer:
 
 
 @given(headers)
-def test_a_header_is_read_as_it_was_written(header: Header) -> None:
+def test_a_header_is_read_as_it_was_written(header: VaultHeader) -> None:
     assert formats.decode_header(formats.encode_header(header)) == header
 
 
 @given(headers, st.data())
-def test_a_changed_header_is_never_read(header: Header, data: st.DataObject) -> None:
+def test_a_changed_header_is_never_read(header: VaultHeader, data: st.DataObject) -> None:
     encoded = bytearray(formats.encode_header(header))
     encoded[data.draw(st.integers(0, len(encoded) - 1))] ^= 1 << data.draw(st.integers(0, 7))
     with pytest.raises(CorruptError):
@@ -55,7 +55,7 @@ def test_a_changed_header_is_never_read(header: Header, data: st.DataObject) -> 
 
 @pytest.mark.long
 @given(headers, st.data())
-def test_a_cut_header_is_never_read(header: Header, data: st.DataObject) -> None:
+def test_a_cut_header_is_never_read(header: VaultHeader, data: st.DataObject) -> None:
     encoded = formats.encode_header(header)
     with pytest.raises(CorruptError):
         formats.decode_header(encoded[: data.draw(st.integers(0, len(encoded) - 1))])
@@ -73,8 +73,8 @@ def test_a_later_format_is_told_from_damage() -> None:
         formats.decode_header(text + b"check " + formats._sha256(text).hex().encode() + b"\n")
 
 
-def _asking(cost: Argon2Cost) -> Header:
-    return Header("0" * 32, "1" * 32, Mode.PASSPHRASE, cost=cost, salt=b"s" * 16, wrapped=b"w" * 60)
+def _asking(cost: Argon2Cost) -> VaultHeader:
+    return VaultHeader("0" * 32, "1" * 32, Mode.PASSPHRASE, cost=cost, salt=b"s" * 16, wrapped=b"w" * 60)
 
 
 @pytest.mark.parametrize("cost", [(8, 1), (8 * MEMORY, PASSES), (MEMORY, 8 * PASSES)])
@@ -102,7 +102,7 @@ def test_a_header_cannot_ask_for_all_memory_or_for_minutes(cost: tuple[int, int]
 
 @pytest.mark.long
 @given(headers, headers)
-def test_a_wrapped_key_opens_under_its_own_header_only(header: Header, other: Header) -> None:
+def test_a_wrapped_key_opens_under_its_own_header_only(header: VaultHeader, other: VaultHeader) -> None:
     sealed = formats.wrap(header, key(1), key(2))
     opened = formats.unwrap(sealed, key(1))
     assert opened is not None
@@ -114,33 +114,33 @@ def test_a_wrapped_key_opens_under_its_own_header_only(header: Header, other: He
 
 @given(refs, st.integers(0, 1 << 62), st.binary())
 def test_a_value_opens_in_its_place(ref: Ref, revision: int, value: bytes) -> None:
-    sealer = Sealer("a" * 32, key(1))
-    sealed = sealer.seal(ref, revision, memoryview(value))
+    sealer = ValueCipher("a" * 32, key(1))
+    sealed = sealer.encrypt(ref, revision, memoryview(value))
     assert value not in sealed or len(value) < 4
-    opened = sealer.open(ref, revision, sealed)
+    opened = sealer.decrypt(ref, revision, sealed)
     assert opened.view.tobytes() == value
 
 
 @given(refs, refs, st.integers(0, 9), st.integers(0, 9))
 def test_a_value_opens_in_no_other_place(ref: Ref, other: Ref, revision: int, later: int) -> None:
-    sealer = Sealer("a" * 32, key(1))
-    sealed = sealer.seal(ref, revision, memoryview(b"made-up"))
+    sealer = ValueCipher("a" * 32, key(1))
+    sealed = sealer.encrypt(ref, revision, memoryview(b"made-up"))
     if (ref, revision) != (other, later):
         with pytest.raises(CorruptError):
-            sealer.open(other, later, sealed)
-    for stranger in (Sealer("b" * 32, key(1)), Sealer("a" * 32, key(2))):
+            sealer.decrypt(other, later, sealed)
+    for stranger in (ValueCipher("b" * 32, key(1)), ValueCipher("a" * 32, key(2))):
         with pytest.raises(CorruptError):
-            stranger.open(ref, revision, sealed)
+            stranger.decrypt(ref, revision, sealed)
 
 
 def test_names_do_not_run_into_each_other() -> None:
-    sealer = Sealer("a" * 32, key(1))
-    sealed = sealer.seal(Ref("ab", "c"), 1, memoryview(b"made-up"))
+    sealer = ValueCipher("a" * 32, key(1))
+    sealed = sealer.encrypt(Ref("ab", "c"), 1, memoryview(b"made-up"))
     with pytest.raises(CorruptError):
-        sealer.open(Ref("a", "bc"), 1, sealed)
+        sealer.decrypt(Ref("a", "bc"), 1, sealed)
 
 
 @pytest.mark.parametrize("size", [0, 1, 11, 12, 27])
 def test_a_value_shorter_than_its_own_tag_is_damage(size: int) -> None:
     with pytest.raises(CorruptError):
-        Sealer("a" * 32, key(1)).open(Ref("a", "b"), 1, b"x" * size)
+        ValueCipher("a" * 32, key(1)).decrypt(Ref("a", "b"), 1, b"x" * size)

@@ -13,7 +13,7 @@ import pytest
 
 from factorywager.errors import AccessDeniedError, StoreError, UnavailableError
 from factorywager.stores.vault import engine
-from factorywager.stores.vault.home import Home
+from factorywager.stores.vault.home import VaultDirectory
 from harness.command_line import CommandLine
 from harness.forks import fork, status_of
 from vault.workshop import VaultStore, admin, database, key_file, problems, put, read, run, terms
@@ -23,14 +23,14 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may become,
 
 def test_the_place(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "a"))
-    assert Home().path == str(tmp_path / "a")
-    assert Home(tmp_path / "b").path == str(tmp_path / "b")
+    assert VaultDirectory().path == str(tmp_path / "a")
+    assert VaultDirectory(tmp_path / "b").path == str(tmp_path / "b")
     monkeypatch.delenv("FACTORYWAGER_HOME")
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "data"))
-    assert Home().path == str(tmp_path / "data" / "factorywager")
+    assert VaultDirectory().path == str(tmp_path / "data" / "factorywager")
     monkeypatch.setenv("XDG_DATA_HOME", "relative")  # to be ignored, says the specification
     monkeypatch.setenv("HOME", str(tmp_path))
-    assert Home().path == str(tmp_path / ".local" / "share" / "factorywager")
+    assert VaultDirectory().path == str(tmp_path / ".local" / "share" / "factorywager")
 
 
 @needs_root
@@ -172,7 +172,7 @@ def test_plain_apsw_is_refused(vault: VaultStore, home: Path, monkeypatch: pytes
     assert list(home.with_name("other").iterdir()) == []
     monkeypatch.setitem(__import__("sys").modules, "apsw", None)
     with pytest.raises(UnavailableError, match="not installed"):
-        engine.imported_apsw()
+        engine.import_apsw()
 
 
 @pytest.mark.long
@@ -180,7 +180,7 @@ def test_a_vault_being_made_is_not_taken_for_one_that_lost_its_header(tmp_path: 
     """Looked at all the while that three processes make it, of which two fail to."""
     seen = {True: 0, False: 0}
     for number in range(30):
-        home = Home(tmp_path / f"vault-{number}")
+        home = VaultDirectory(tmp_path / f"vault-{number}")
         seen[home.read() is None] += 1
         makers = [fork(lambda home=home: put(VaultStore(home.path), "entry", "made-up")) for _ in range(3)]
         while makers:

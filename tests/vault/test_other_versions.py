@@ -39,7 +39,7 @@ def test_a_rekey_costs_no_other_version(home: Path, name: str) -> None:
     other = _written_on_two_machines(home, name)
     before = {path.name: path.read_bytes() for path in home.iterdir()}
     store = VaultStore(home)
-    for vault in (admin(store), store.rehearsal):
+    for vault in (admin(store), store.dry_run_admin):
         with pytest.raises(ConflictError, match="would be unreadable after a key change") as caught:
             run(vault.rekey(None, terms()))
         assert other.name in str(caught.value)

@@ -66,7 +66,7 @@ def test_what_is_deleted_is_gone_from_the_pages(home: Path) -> None:
     run(vault.set(Ref(SERVICE, NAME), Secret(VALUE * 1000), terms(), Options()))
     full = run(admin(vault).status(terms())).size
     run(vault.delete(Ref(SERVICE, NAME), terms()))
-    with vault.access.lent(terms().deadline) as opened:
+    with vault.access.borrow(terms().deadline) as opened:
         assert opened.engine.value("pragma freelist_count") == 0
         assert opened.engine.value("pragma secure_delete") == 1
         assert opened.engine.value("pragma journal_mode") == "truncate"

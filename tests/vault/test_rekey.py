@@ -24,7 +24,7 @@ from factorywager.errors import (
     FactoryWagerError,
 )
 from factorywager.flow import Deadline, asynchronous
-from factorywager.ledger.sealed import KeyStore, SealedVault
+from factorywager.ledger.sealed import KeyStore, RecordVault
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.model.locked import LockedBuffer
@@ -33,8 +33,16 @@ from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from factorywager.stores.vault import generations, kernel_keyring
-from factorywager.stores.vault.wire import Header, Mode, Sealer, database_key, decode_header, stretch, unwrap
-from factorywager.vault_admin.vault import Vault
+from factorywager.stores.vault.wire import (
+    Mode,
+    ValueCipher,
+    VaultHeader,
+    decode_header,
+    derive_database_key,
+    stretch,
+    unwrap,
+)
+from factorywager.vault_admin.vault import VaultOperations
 from harness.command_line import CommandLine
 from vault.workshop import SERVICE, VaultStore, admin, ask, database, key_file, problems, put, read, run, terms
 
@@ -54,12 +62,12 @@ def _key(raw: bytes) -> LockedBuffer:
     return key
 
 
-def _stretched(phrase: str, header: Header) -> bytes:
+def _stretched(phrase: str, header: VaultHeader) -> bytes:
     key = stretch(memoryview(phrase.encode()), header)
     return bytes(key.view)
 
 
-def _header(home: Path) -> Header:
+def _header(home: Path) -> VaultHeader:
     return decode_header((home / "vault.header").read_bytes())
 
 
@@ -68,14 +76,14 @@ def _sealed(home: Path, master: LockedBuffer) -> list[tuple[str, int, bytes]]:
     connection = apsw.Connection(str(database(home)), flags=apsw.SQLITE_OPEN_READONLY)
     try:
         connection.execute("pragma cipher='chacha20'")
-        key = database_key(master)
+        key = derive_database_key(master)
         connection.execute(f"pragma key='raw:{key.view.hex()}'")
         return connection.execute("select name, revision, sealed from versions").fetchall()
     finally:
         connection.close()
 
 
-def _assert_shut_out(home: Path, before: Header, leaked: bytes, *, phrase: str | None = None) -> None:
+def _assert_shut_out(home: Path, before: VaultHeader, leaked: bytes, *, phrase: str | None = None) -> None:
     """A holder of ``leaked``, and of the header of before, opens neither the new master key, nor a page, nor a
     value."""
     after = _header(home)
@@ -98,7 +106,7 @@ def test_the_attacker_of_these_tests_opens_the_vault_before(vault: VaultStore, h
     master = unwrap(header, _key(key_file(home).read_bytes()))
     assert master is not None
     ((name, revision, sealed),) = _sealed(home, master)
-    assert bytes(Sealer(header.vault, master).open(Ref(SERVICE, name), revision, sealed).view) == b"made-up"
+    assert bytes(ValueCipher(header.vault, master).decrypt(Ref(SERVICE, name), revision, sealed).view) == b"made-up"
 
 
 def test_a_key_file_beside_the_vault(vault: VaultStore, home: Path) -> None:
@@ -279,8 +287,8 @@ def test_later_values_do_not_open_under_the_key_of_before(vault: VaultStore, hom
     assert {name for name, *_ in rows} == {"entry", "later"}
     for name, revision, sealed in rows:
         with pytest.raises(FactoryWagerError):
-            Sealer(before.vault, old_master).open(Ref(SERVICE, name), revision, sealed)
-        Sealer(before.vault, new_master).open(Ref(SERVICE, name), revision, sealed).wipe()
+            ValueCipher(before.vault, old_master).decrypt(Ref(SERVICE, name), revision, sealed)
+        ValueCipher(before.vault, new_master).decrypt(Ref(SERVICE, name), revision, sealed).wipe()
 
 
 def test_a_backup_of_before_opens_with_the_key_of_before(
@@ -352,12 +360,12 @@ def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: P
 
 def test_the_copies_of_what_a_server_said_get_a_new_key_too(own_environment: None) -> None:
     operations = Operations(VaultStore())
-    sealed = SealedVault(records_home("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
+    sealed = RecordVault(records_home("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
     run(sealed.write(lambda entries: entries.set(Ref("a", "b"), Secret("made-up"), None), terms()))
     records = Path(records_home("offline", "openbao-1"))
     before = _header(records)
     leaked = run(operations.require(Ref(VAULT, before.entry))).reveal()
-    run(Vault(operations).rekey(None, None))
+    run(VaultOperations(operations).rekey(None, None))
     _assert_shut_out(records, before, bytes.fromhex(leaked))
     operations.close()
 

@@ -12,11 +12,11 @@ import pytest
 import factorywager.stores.vault as package
 from factorywager.errors import CorruptError, DeadlineError
 from factorywager.model import Ref, Secret
-from factorywager.model.several import Several
+from factorywager.model.several import PartialValues
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import PLAIN
-from factorywager.stores.vault.pages import PAGE
-from factorywager.stores.vault.salvage import Saved, held
+from factorywager.stores.vault.pages import PAGE_SIZE
+from factorywager.stores.vault.salvage import RepairResult, lock_page_file
 from factorywager.stores.vault.wire import Mode
 from harness.command_line import CommandLine
 from harness.forks import die_at_line, fork, status_of
@@ -54,9 +54,9 @@ class Home:
 
     def without(self, *pages: int) -> bytes:
         """The database with nothing in the place of these pages, as a disk returns a sector that it has lost."""
-        pieces = [self.whole[at : at + PAGE] for at in range(0, len(self.whole), PAGE)]
+        pieces = [self.whole[at : at + PAGE_SIZE] for at in range(0, len(self.whole), PAGE_SIZE)]
         for page in pages:
-            pieces[page - 1] = bytes(PAGE)
+            pieces[page - 1] = bytes(PAGE_SIZE)
         return b"".join(pieces)
 
 
@@ -65,11 +65,11 @@ def broken(home: Path) -> Home:
     return Home(home, Mode.KEY_FILE)
 
 
-def check(home: Home) -> Saved:
+def check(home: Home) -> RepairResult:
     """Repair, and hold what was reported against what is there; afterwards everything can be set."""
     store = home.open()
     conditions = terms(60, interactive=True)
-    rehearsed = run(store.rehearsal.repair(conditions))
+    rehearsed = run(store.dry_run_admin.repair(conditions))
     saved = run(admin(store).repair(conditions))
     assert rehearsed == saved._replace(aside=None)
     lost = {each.ref.name for each in saved.lost}
@@ -93,15 +93,15 @@ def check(home: Home) -> Saved:
 @pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED, pytest.param(Mode.PASSPHRASE, marks=pytest.mark.long)])
 def test_a_file_that_is_cut_short(home: Path, mode: Mode) -> None:
     broken = Home(home, mode)
-    broken.damage(broken.whole[: -PAGE - 100])
+    broken.damage(broken.whole[: -PAGE_SIZE - 100])
     saved = check(broken)
     assert saved.entries > 60
     assert saved.lost
     assert saved.aside is not None
-    assert any(path.read_bytes() == broken.whole[: -PAGE - 100] for path in Path(saved.aside).iterdir())
+    assert any(path.read_bytes() == broken.whole[: -PAGE_SIZE - 100] for path in Path(saved.aside).iterdir())
 
 
-@pytest.mark.parametrize("size", [0, 100, PAGE, PAGE + 1454, 2 * PAGE, 3 * PAGE + 7, 5 * PAGE])
+@pytest.mark.parametrize("size", [0, 100, PAGE_SIZE, PAGE_SIZE + 1454, 2 * PAGE_SIZE, 3 * PAGE_SIZE + 7, 5 * PAGE_SIZE])
 def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
     """The second page says what the others are."""
     store = VaultStore(home)
@@ -110,7 +110,7 @@ def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
     os.truncate(database(home), size)
     store = VaultStore(home)
     saved = run(admin(store).repair(terms()))
-    assert (saved.entries, bool(saved.pages or saved.lost)) == ((1, False) if size == 5 * PAGE else (0, True))
+    assert (saved.entries, bool(saved.pages or saved.lost)) == ((1, False) if size == 5 * PAGE_SIZE else (0, True))
     put(store, "entry-001", "again")
     assert problems(store) == []
     store.close()
@@ -118,7 +118,7 @@ def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
 
 @pytest.mark.long
 def test_a_file_that_is_cut_anywhere(broken: Home) -> None:
-    for size in range(0, len(broken.whole), stride(PAGE // 2)):
+    for size in range(0, len(broken.whole), stride(PAGE_SIZE // 2)):
         broken.damage(broken.whole[:size])
         check(broken)
         shutil.rmtree(broken.path)
@@ -126,7 +126,7 @@ def test_a_file_that_is_cut_anywhere(broken: Home) -> None:
 
 
 def test_a_page_that_cannot_be_read_costs_its_own_rows(broken: Home) -> None:
-    broken.damage(broken.without(len(broken.whole) // PAGE))
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     assert 60 < check(broken).entries < len(VALUES)
 
 
@@ -139,7 +139,7 @@ def test_without_the_page_of_names_the_last_values_are_the_present_ones(broken: 
 def test_without_the_map_of_pages_no_value_is_taken_for_the_last_one(broken: Home) -> None:
     """It says whether a page of values is among the lost ones."""
     content = bytearray(broken.without(ENTRIES_PAGE))
-    for at in (PAGE + 2000, PAGE + 3000):
+    for at in (PAGE_SIZE + 2000, PAGE_SIZE + 3000):
         content[at] ^= 1
     broken.damage(bytes(content))
     store = broken.open()
@@ -169,10 +169,10 @@ def test_an_earlier_value_does_not_take_the_place_of_a_lost_one(broken: Home) ->
 
 
 def test_of_several_entries_those_on_whole_pages_are_read(broken: Home) -> None:
-    broken.damage(broken.without(len(broken.whole) // PAGE))
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     store = broken.open()
     found = run(store.get_many(SERVICE, None, terms()))
-    assert isinstance(found, Several)
+    assert isinstance(found, PartialValues)
     assert found.unreadable
     assert 60 < len(found) == len(VALUES) - len(found.unreadable)
     assert all(value == Secret(VALUES[name]) for name, value in found.items())
@@ -180,9 +180,9 @@ def test_of_several_entries_those_on_whole_pages_are_read(broken: Home) -> None:
 
 
 def test_a_repair_waits_for_a_writer(broken: Home) -> None:
-    broken.damage(broken.without(len(broken.whole) // PAGE))
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     store = broken.open()
-    with held(str(database(broken.path)), terms().deadline), pytest.raises(DeadlineError):
+    with lock_page_file(str(database(broken.path)), terms().deadline), pytest.raises(DeadlineError):
         run(admin(store).repair(terms(0.5)))
     assert run(admin(store).repair(terms())).lost
     store.close()
@@ -192,7 +192,7 @@ def test_a_writer_that_was_there_before_goes_on_in_the_repaired_vault(broken: Ho
     writer = broken.open()
     put(writer, "entry-001", "made-up-newer")
     content = bytearray(database(broken.path).read_bytes())
-    content[-PAGE:] = bytes(PAGE)
+    content[-PAGE_SIZE:] = bytes(PAGE_SIZE)
     broken.damage(bytes(content))
     store = broken.open()
     assert run(admin(store).repair(terms())).lost
@@ -204,9 +204,9 @@ def test_a_writer_that_was_there_before_goes_on_in_the_repaired_vault(broken: Ho
 
 @pytest.mark.long
 def test_a_killed_repair_can_be_repeated(broken: Home) -> None:
-    broken.damage(broken.without(len(broken.whole) // PAGE))
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     before = shutil.copytree(broken.path, broken.path.with_name("before"))
-    saved = run(VaultStore(before).rehearsal.repair(terms()))
+    saved = run(VaultStore(before).dry_run_admin.repair(terms()))
     line, step, status = 1, stride(20), -signal.SIGKILL
     while status == -signal.SIGKILL:
 
@@ -238,7 +238,7 @@ def _done(command: CommandLine, line: str, stdin: bytes = b"", status: int = 0) 
     return done.out.decode() + done.err
 
 
-def _cut(path: Path, size: int = PAGE) -> None:
+def _cut(path: Path, size: int = PAGE_SIZE) -> None:
     os.truncate(path, path.stat().st_size - size)
 
 

@@ -47,7 +47,7 @@ def test_of_several_only_those_that_are_absent_are_created(vault: VaultStore) ->
 
 
 def test_of_several_that_cannot_all_be_created_none_is(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(entries, "LONGEST_VALUE", 100)
+    monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 100)
     values = {"one": Secret("made-up"), "two": Secret("x" * 101)}
     with pytest.raises(TooLongError):
         run(vault.create_many(ENTRY.service, values, terms(), Options()))
@@ -94,13 +94,13 @@ def test_deleting_takes_the_versions_along(vault: VaultStore, home: Path) -> Non
     assert run(vault.delete(ENTRY, terms())) is False
     assert numbers(vault) == []
     assert run(vault.get_version(ENTRY, 1, terms())) is None
-    with vault.access.lent(terms().deadline) as opened:
+    with vault.access.borrow(terms().deadline) as opened:
         assert opened.engine.value("select count(*) from versions") == 0
 
 
 def test_several_are_written_as_one_change(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     put(vault, "b", "made-up-old")
-    monkeypatch.setattr(entries, "LONGEST_VALUE", 100)
+    monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 100)
     values = {"a": Secret("made-up"), "b": Secret("made-up-new"), "c": Secret("x" * 101)}
     with pytest.raises(TooLongError) as caught:
         run(vault.set_many(SERVICE, values, terms(), Options()))
@@ -135,7 +135,7 @@ def test_several_names_cost_their_own_rows_only(vault: VaultStore, monkeypatch: 
     assert sum(rows) == 2
     assert read() == []
     assert sum(rows) == 0
-    monkeypatch.setattr(entries, "_MOST_ASKED", 2)  # more than one statement takes
+    monkeypatch.setattr(entries, "_MAX_QUERY_NAMES", 2)  # more than one statement takes
     assert read("n30", "n10", "nothing", "n20") == ["n10", "n20", "n30"]
 
 
@@ -220,13 +220,13 @@ def test_errors_and_reprs_show_no_value(vault: VaultStore) -> None:
 
 def test_ctrl_c_in_a_write_undoes_it(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     put(vault, "entry", "made-up-old")
-    seal = entries.Entries._sealed
+    seal = entries.VaultEntries._encrypt
 
     def interrupted(*arguments: object) -> bytes:
         seal(*arguments)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(entries.Entries, "_sealed", interrupted)
+    monkeypatch.setattr(entries.VaultEntries, "_encrypt", interrupted)
     with pytest.raises(KeyboardInterrupt):
         put(vault, "entry", "made-up-new")
     monkeypatch.undo()
@@ -258,7 +258,7 @@ def test_a_vault_that_is_made_while_another_caller_looks_has_not_vanished(
         looks.append(None)
         if len(looks) > 1:
             return real()
-        vault.access._was_there = True  # by a caller that has made it since this one looked
+        vault.access._was_opened = True  # by a caller that has made it since this one looked
         return None
 
     real = vault.access.home.read

@@ -194,7 +194,7 @@ def test_a_store_held_by_another_thread_is_a_deadline_error(vault: VaultStore) -
     inside, done = threading.Event(), threading.Event()
 
     def hold() -> None:
-        with vault.access.lent(terms().deadline):
+        with vault.access.borrow(terms().deadline):
             inside.set()
             done.wait(60)
 

@@ -81,7 +81,7 @@ def test_no_more_types_are_asked_for_than_windows_has(replace: Callable[..., Any
         return real.CredGetSessionTypes(count, longest) if count <= 7 else _fail(87)()  # CRED_TYPE_MAXIMUM
 
     real = replace(CredGetSessionTypes=types)
-    assert advapi.longest_persistence() == advapi.ENTERPRISE
+    assert advapi.get_max_persistence() == advapi.ENTERPRISE
 
 
 def test_a_write_that_finds_no_place_is_no_success(secrets: Secrets, service: str, replace: Callable[..., Any]) -> None:

@@ -8,7 +8,7 @@ import keyring
 import pytest
 
 from factorywager.errors import ConflictError, CorruptError, TooLongError, UnreadableWarning
-from factorywager.stores.credential_manager.advapi import LONGEST_BLOB, LONGEST_TARGET, LONGEST_USER
+from factorywager.stores.credential_manager.advapi import MAX_BLOB_SIZE, MAX_TARGET_LENGTH, MAX_USER_LENGTH
 from factorywager.stores.credential_manager.store import CredentialManagerStore
 from harness.caller import Caller
 
@@ -118,19 +118,19 @@ def test_bytes_that_are_no_text_are_an_error_of_get_and_are_leased(
 
 
 def test_the_longest_value_fits_and_one_byte_more_is_refused(secrets: Caller, service: str, raw: Credentials) -> None:
-    secrets.set(service, "token", "x" * LONGEST_BLOB)
-    assert secrets.get(service, "token") == "x" * LONGEST_BLOB
+    secrets.set(service, "token", "x" * MAX_BLOB_SIZE)
+    assert secrets.get(service, "token") == "x" * MAX_BLOB_SIZE
     with pytest.raises(TooLongError) as caught:
-        secrets.set(service, "token", "x" * (LONGEST_BLOB + 1))
+        secrets.set(service, "token", "x" * (MAX_BLOB_SIZE + 1))
     assert "2,560" in caught.value.message
     assert "--mode sealed" in caught.value.hint
-    assert len(raw.read(f"{service}/token").blob) == LONGEST_BLOB
+    assert len(raw.read(f"{service}/token").blob) == MAX_BLOB_SIZE
 
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
 @pytest.mark.parametrize(
     ("of_service", "of_name"),
-    [(10, LONGEST_USER + 1), (LONGEST_TARGET, 1), (LONGEST_TARGET - LONGEST_USER, LONGEST_USER)],
+    [(10, MAX_USER_LENGTH + 1), (MAX_TARGET_LENGTH, 1), (MAX_TARGET_LENGTH - MAX_USER_LENGTH, MAX_USER_LENGTH)],
     ids=["name", "service", "both"],
 )
 def test_names_that_windows_cannot_have_are_refused_by_every_verb(
@@ -166,7 +166,7 @@ def test_an_entry_that_cannot_be_read_costs_only_itself(secrets: Caller, service
     assert found == {"one": "1", "two": "2", "Case": "of another entry, for Windows"}
     with pytest.raises(CorruptError, match="UTF-16"):
         found.get("utf-16")
-    long = "x" * (LONGEST_USER + 1)
+    long = "x" * (MAX_USER_LENGTH + 1)
     with pytest.warns(UnreadableWarning):
         found = secrets.get_many(service, ["one", "utf-16", "case", long, "absent"])
     assert found == {"one": "1"}

@@ -31,8 +31,8 @@ def _written(target: str, user: str, value: bytes) -> None:
 
 
 def _adopt(operations: Operations, service: str, *, remove: bool = False) -> list[adopt.Adoption]:
-    steps = run(adopt.plan(operations, run(operations.list_foreign(service))))
-    run(adopt.apply(operations, steps, {}, remove=remove))
+    steps = run(adopt.plan_adoptions(operations, run(operations.list_foreign(service))))
+    run(adopt.apply_adoptions(operations, steps, {}, remove=remove))
     return steps
 
 

@@ -124,7 +124,7 @@ def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop)
     del shop.env["SSL_CERT_FILE"]
     code = (
         "import ssl\n"
-        "from factorywager.broker.environment import authorities\n"
+        "from factorywager.broker.environment import collect_ca_bundle\n"
         "bundle = open(os.environ['NODE_EXTRA_CA_CERTS']).read()\n"
         f"say(get(f'{{API}}/user'), {ssl.DER_cert_to_PEM_cert(company)!r} in bundle, 'KEY-' in bundle)\n"
         "assert authorities({}).paths == []\n"  # Wine's drive Z: has /etc/ssl

@@ -31,10 +31,10 @@ def test_an_argument_is_no_command(wine: Wine, place: Path) -> None:
     code = (
         "import os, sys\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.processes import Command, Run, find\n"
+        "from factorywager.transports.processes import Command, RunProcess, find_program\n"
         "environment = {'PATH': sys.argv[1]}\n"
-        "command = Command([find('bw', environment), *sys.argv[2:]], environment, sys.argv[1])\n"
-        "sys.stdout.buffer.write(Run(command, Deadline(60)).perform().output)\n"
+        "command = Command([find_program('bw', environment), *sys.argv[2:]], environment, sys.argv[1])\n"
+        "sys.stdout.buffer.write(RunProcess(command, Deadline(60)).perform().output)\n"
     )
     done = wine.python("-c", code, wine.path(place), *WORDS, env={"PYTHONPATH": wine.path(SOURCES)})
     assert json.loads(done.out) == WORDS, done
@@ -46,11 +46,11 @@ def test_the_program_of_a_batch_file_ends_with_it(wine: Wine, place: Path) -> No
         "import ctypes, os, sys\n"
         "from factorywager.errors import DeadlineError\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.child import Child\n"
+        "from factorywager.transports.child import ChildProcess\n"
         "from factorywager.transports.processes import Command\n"
         "kernel = ctypes.windll.kernel32\n"
         "kernel.OpenProcess.restype = ctypes.c_void_p\n"
-        "with Child(Command([sys.argv[1]], os.environ)) as child:\n"
+        "with ChildProcess(Command([sys.argv[1]], os.environ)) as child:\n"
         "    pid = int(next(child.lines(60.0)))\n"
         "    process = ctypes.c_void_p(kernel.OpenProcess(0x100000, False, pid))\n"  # SYNCHRONIZE
         "    assert child.read(memoryview(bytearray(9)), Deadline(0.1)) is None\n"
@@ -66,8 +66,8 @@ def test_a_program_has_not_our_console(wine: Wine, place: Path) -> None:
     (place / "outer.py").write_text(
         "import os, sys\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.processes import Command, Run\n"
-        "Run(Command([sys.argv[1]], os.environ), Deadline(60)).perform()\n"
+        "from factorywager.transports.processes import Command, RunProcess\n"
+        "RunProcess(Command([sys.argv[1]], os.environ), Deadline(60)).perform()\n"
         "print('done')\n"
     )
     console = wine.console(

@@ -54,11 +54,12 @@ def test_imported_secrets_keep_their_case_under_run_and_load(project: WindowsPro
 
 
 def test_helper_programs_inherit_the_case(project: WindowsProject) -> None:
-    """`Programs` runs the commands of sources and leases; stores start theirs through the same `start`."""
+    """`ProjectCommandRunner` runs the commands of sources and leases; stores start theirs through the same `start`."""
     code = (
         "from factorywager.flow import Deadline\n"
         "from factorywager.flow.blocking import run\n"
-        "from factorywager.transports.programs import Programs\n"
-        "print(run(Programs(os.getcwd(), os.environ, lambda: True).printed(sys.argv[1:], Deadline(90))).decode())"
+        "from factorywager.transports.programs import ProjectCommandRunner\n"
+        "print(run(ProjectCommandRunner(os.getcwd(), os.environ, lambda: True).printed(sys.argv[1:], "
+        "Deadline(90))).decode())"
     )
     assert json.loads(project.drive(code, *project.script(SHOW), TF_VAR_region="eu")) == {"TF_VAR_region": "eu"}

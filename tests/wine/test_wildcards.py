@@ -17,13 +17,13 @@ FILES = [".env", ".env.local", "-", "a.log", "B.LOG", "[a].log", "[x]/c.log", "s
 
 READ = """
 import json, os, sys
-from factorywager.cli.reader import read, split
-from factorywager.cli.registry import load
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import load_command
 os.chdir(os.environ["USERPROFILE"])
 found = []
 for words, field in json.load(sys.stdin):
-    line = split(words)
-    found.append(getattr(read(load(line.command).Options, line.arguments, "fw"), field))
+    line = split_command_line(words)
+    found.append(getattr(parse_options(load_command(line.command).Options, line.arguments, "fw"), field))
 print(json.dumps(found))
 """
 

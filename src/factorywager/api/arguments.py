@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import ArgumentTypeError, ArgumentValueError
 from ..flow import Request
-from ..flow.blocking import forget
+from ..flow.blocking import scrub_error
 from ..model import Ref, Secret
 from ..model.named_tuple import NamedTuple
-from ..model.ref import HAS_NUL, NOT_UTF8, checked_name
+from ..model.ref import HAS_NUL, NOT_UTF8, validate_name
 
 if TYPE_CHECKING:
     from ..chain.observers import Observer
@@ -60,7 +60,7 @@ def read_ref(verb: str, service: object, name: object, bound: str | None = None)
     """
     if isinstance(service, str) and isinstance(name, str):  # nothing to unpack
         return Ref.of(service, name)
-    return _checked(*_unpack(verb, service, name, bound))
+    return _validate_ref(*_unpack(verb, service, name, bound))
 
 
 def read_make(
@@ -146,7 +146,7 @@ def read_set(
         persist = "enterprise"
     if persist not in ("local", "enterprise"):
         raise ArgumentValueError(BAD_PERSIST)
-    ref = _checked(service, name)
+    ref = _validate_ref(service, name)
     specific = {"persist": persist, "unrestricted": unrestricted is not MISSING and bool(unrestricted)}
     return SetCall(ref, read_value(value), specific)
 
@@ -186,40 +186,40 @@ def read_text(value: object) -> Secret:
     return secret
 
 
-def read_made(make: Callable[[], object]) -> Secret | Request[Secret]:
+def call_value_factory(make: Callable[[], object]) -> Secret | Request[Secret]:
     """Call ``make`` and validate its result with `read_text`. A rejected value is in no frame of the traceback.
 
     For a coroutine function, return a request that awaits the value.
     """
-    made = make()
-    return _Awaited(made) if hasattr(made, "__await__") else _read_made(made)
+    result = make()
+    return _AwaitValue(result) if hasattr(result, "__await__") else _validate_factory_result(result)
 
 
-def _read_made(made: object) -> Secret:
+def _validate_factory_result(result: object) -> Secret:
     try:
-        return read_text(made)
+        return read_text(result)
     except (ArgumentTypeError, ArgumentValueError) as error:
-        forget(error)
+        scrub_error(error)
         raise
 
 
-class _Awaited(Request[Secret]):
+class _AwaitValue(Request[Secret]):
     """Awaits what a coroutine function has returned, which only asyncio can."""
 
-    __slots__ = ("_made",)
+    __slots__ = ("_awaitable",)
 
-    def __init__(self, made: Any) -> None:
-        self._made = made
+    def __init__(self, result: Any) -> None:
+        self._awaitable = result
 
     def perform(self) -> Secret:
-        if hasattr(self._made, "close"):
-            self._made.close()  # else Python warns that it was never awaited
+        if hasattr(self._awaitable, "close"):
+            self._awaitable.close()  # else Python warns that it was never awaited
         raise ArgumentTypeError(
             "Expected 'make' to be a regular function; use AsyncSecrets to pass a coroutine function"
         )
 
     async def perform_async(self) -> Secret:
-        return _read_made(await self._made)
+        return _validate_factory_result(await self._awaitable)
 
 
 def read_name(text: object) -> str:
@@ -230,7 +230,7 @@ def read_name(text: object) -> str:
     """
     if not isinstance(text, str):
         raise ArgumentTypeError(NOT_STRINGS)
-    return checked_name(text)
+    return validate_name(text)
 
 
 def read_observers(observers: Collection[Observer] | None) -> Collection[Observer]:
@@ -276,7 +276,7 @@ def _unpack(verb: str, service: object, name: object, bound: str | None) -> tupl
     return service, name
 
 
-def _checked(service: object, name: object) -> Ref:
+def _validate_ref(service: object, name: object) -> Ref:
     if not isinstance(service, str) or not isinstance(name, str):
         raise ArgumentTypeError(NOT_STRINGS)
     return Ref.of(service, name)

@@ -14,19 +14,19 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ..errors import ArgumentError, ArgumentTypeError, CorruptError, StoreError, UnreadableWarning, warn
 from ..flow import Flow
-from ..flow.blocking import forget
+from ..flow.blocking import scrub_error
 from ..flow.request import DEFAULT_TIMEOUT
 from ..flow.verb import verb
 from ..model import Ref, Secret
-from ..model.operation import NOBODY, Caller, Verb
+from ..model.operation import ANONYMOUS_CALLER, Caller, Verb
 from ..model.settings import Settings, may_prompt
 from ..operations import Operations, make_unlocker
-from ..stores.choice import Choice
-from ..stores.registry import late_store
+from ..stores.choice import StoreChoice
+from ..stores.registry import open_store_lazily
 from ..stores.store import Options, Store, checked_expiry
 from .arguments import (
     MISSING,
-    read_made,
+    call_value_factory,
     read_make,
     read_name,
     read_names,
@@ -43,11 +43,11 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ..chain.cache import Cache
-    from ..chain.cached import Give
+    from ..chain.cached import WrapCachedValue
     from ..chain.observers import Observer
     from ..model import Info, Version
-    from ..model.several import Several
-    from ..offline import Offline
+    from ..model.several import PartialValues
+    from ..offline import OfflineMiddleware
     from ..stores.abilities import Watch
 
 Text = str | Secret
@@ -58,7 +58,7 @@ class SecretsBody:
     """Read and write the secrets in a store.
 
     Args:
-        store: a store name such as ``"vault"``, a store object, or a `Choice` of stores. Defaults to
+        store: a store name such as ``"vault"``, a store object, or a `StoreChoice` of stores. Defaults to
             ``FACTORYWAGER_STORE``, or ``auto`` if that is not set. The variable is read at the first operation.
         service: the default service, so that ``get("name")`` is enough.
         timeout: the time limit for each operation, in seconds, including all of its steps. The time that a
@@ -86,7 +86,7 @@ class SecretsBody:
 
     def __init__(
         self,
-        store: str | Store | Choice | None = None,
+        store: str | Store | StoreChoice | None = None,
         *,
         service: str | None = None,
         timeout: float | None = DEFAULT_TIMEOUT,
@@ -94,7 +94,7 @@ class SecretsBody:
         strict: bool = False,
         observers: Collection[Observer] | None = (),
         cache: float | None = None,
-        caller: Caller = NOBODY,
+        caller: Caller = ANONYMOUS_CALLER,
         audit: bool = False,
         history: bool | None = None,
         offline: float | None = None,
@@ -120,7 +120,7 @@ class SecretsBody:
         self._service = None if service is None else read_name(service)
         interactive = may_prompt(interactive)
         self._operations = Operations(
-            late_store(store) if store is None or isinstance(store, str) else store,
+            open_store_lazily(store) if store is None or isinstance(store, str) else store,
             timeout=timeout,
             interactive=interactive,
             strict=strict,
@@ -129,29 +129,29 @@ class SecretsBody:
             caller=caller,
             audit=audit,
             history=bool(Settings.current().history if history is None else history),
-            offline=copies(offline),
+            offline=make_offline_cache(offline),
             unlocker=make_unlocker(may_ask=interactive),
         )
         self._watches: dict[int, Watch] = {}  # those that run
         if self._operations.cache is not None:
-            self._look_first(self._operations.cache)
+            self._install_cache_fast_path(self._operations.cache)
 
-    def _look_first(self, cache: Cache) -> None:
+    def _install_cache_fast_path(self, cache: Cache) -> None:
         """Make ``get`` and ``get_many`` check the cache first.
 
         Both are replaced on the instance, so that an object without a cache does not pay for the check.
         """
-        from ..chain.cached import shortcut, shortcut_many
+        from ..chain.cached import make_cached_get, make_cached_get_many
 
         facade: Any = self
-        give = self._passed if self._operations.every_read else self._at_once
-        facade.get = shortcut(facade.get, cache, self._service, MISSING, give)
-        facade.get_many = shortcut_many(facade.get_many, cache, self._service, give)
+        give = self._serve_through_middleware if self._operations.every_read else self._at_once
+        facade.get = make_cached_get(facade.get, cache, self._service, MISSING, give)
+        facade.get_many = make_cached_get_many(facade.get_many, cache, self._service, give)
 
     # wraps a cached value as a method's result; ``None`` returns the value itself
-    _at_once: Give | None = None
+    _at_once: WrapCachedValue | None = None
 
-    def _passed(self, service: str, names: tuple[str, ...], value: T) -> Any:
+    def _serve_through_middleware(self, service: str, names: tuple[str, ...], value: T) -> Any:
         """Return a cached value as an operation that still runs through the middleware."""
         verb = Verb.GET if isinstance(value, str) else Verb.GET_MANY
         return self._drive(self._operations.kept(verb, service, names, value))
@@ -209,7 +209,7 @@ class SecretsBody:
         object has a default service, ``get(name)`` works too.
         """
         ref = read_ref("get", service, name, self._service)
-        return revealed(self._operations, ref, self._operations.texts.get(ref))
+        return reveal_optional(self._operations, ref, self._operations.texts.get(ref))
 
     @verb
     def set(
@@ -251,7 +251,7 @@ class SecretsBody:
     def safe_get(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[str | None]:
         """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         ref = read_ref("safe_get", service, name, self._service)
-        return safely(ref, revealed(self._operations, ref, self._operations.texts.get(ref)))
+        return warn_on_failure(ref, reveal_optional(self._operations, ref, self._operations.texts.get(ref)))
 
     @verb
     def exists(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[bool]:
@@ -271,7 +271,9 @@ class SecretsBody:
         ``make`` may be a coroutine function.
         """
         ref, read = read_make(service, name, make, self._service)
-        return revealed_value(self._operations, ref, self._operations.texts.get_or_create(ref, lambda: read_made(read)))
+        return reveal_value(
+            self._operations, ref, self._operations.texts.get_or_create(ref, lambda: call_value_factory(read))
+        )
 
     @verb
     def list(self, service: str | None = None) -> Flow[list[Info]]:
@@ -280,12 +282,12 @@ class SecretsBody:
         ``service`` defaults to this object's service. If it has none, all services are listed, except those that
         FactoryWager uses internally.
         """
-        return self._operations.list(self._own_or_all(service))
+        return self._operations.list(self._service_or_all(service))
 
     @verb
     def get_many(
         self, service: str | Iterable[str] | None = None, names: Iterable[str] | None = None
-    ) -> Flow[Several[str]]:
+    ) -> Flow[PartialValues[str]]:
         """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted.
 
         A secret that exists but cannot be read (because it is binary, damaged or ambiguous) does not affect the others.
@@ -300,8 +302,8 @@ class SecretsBody:
             # as get_many(["a", "b"]) on a facade with a service of its own
             service, names = None, cast("Iterable[str]", service)
         wanted = read_names(names)
-        owner = self._own(service)
-        return revealed_many(self._operations, owner, self._operations.texts.get_readable(owner, wanted))
+        owner = self._require_service(service)
+        return reveal_many(self._operations, owner, self._operations.texts.get_readable(owner, wanted))
 
     @verb
     def set_many(
@@ -313,7 +315,7 @@ class SecretsBody:
         """
         if self._service is not None and values is MISSING:
             service, values = None, cast("Mapping[str, Text]", service)
-        return self._operations.set_many(self._own(service), read_values(values))
+        return self._operations.set_many(self._require_service(service), read_values(values))
 
     # --- history ------------------------------------------------------------------------------
 
@@ -340,7 +342,7 @@ class SecretsBody:
         .. versionadded:: 1.4
         """
         ref = read_ref("get_version", service, name, self._service)
-        return revealed(self._operations, ref, self._operations.texts.get_version(ref, read_number(number)))
+        return reveal_optional(self._operations, ref, self._operations.texts.get_version(ref, read_number(number)))
 
     @verb
     def restore(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING, *, number: int) -> Flow[None]:
@@ -355,20 +357,20 @@ class SecretsBody:
 
     # --- within ---------------------------------------------------------------------------------
 
-    def _own_or_all(self, service: str | None) -> str | None:
+    def _service_or_all(self, service: str | None) -> str | None:
         return self._service if service is None else read_name(service)
 
-    def _own(self, service: object) -> str:
+    def _require_service(self, service: object) -> str:
         return read_name(self._service if service is None else service)
 
 
-def copies(seconds: float | None = None) -> Offline | None:
+def make_offline_cache(seconds: float | None = None) -> OfflineMiddleware | None:
     """Return the encrypted offline cache with this lifetime, or ``None`` if it is off. Defaults to the settings."""
     if seconds is None and (seconds := Settings.current().offline) is None:
         return None
-    from ..offline import Offline
+    from ..offline import OfflineMiddleware
 
-    return Offline(read_seconds("offline", seconds))
+    return OfflineMiddleware(read_seconds("offline", seconds))
 
 
 def _make_cache(seconds: float) -> Cache:
@@ -377,13 +379,13 @@ def _make_cache(seconds: float) -> Cache:
     return Cache(read_seconds("cache", seconds))
 
 
-def revealed(operations: Operations, ref: Ref, flow: Flow[Secret | None]) -> Flow[str | None]:
+def reveal_optional(operations: Operations, ref: Ref, flow: Flow[Secret | None]) -> Flow[str | None]:
     """The value as text; the locked copy is wiped.  One that is not text is a `CorruptError` of the entry."""
     secret = yield from flow
     return None if secret is None else operations.text(ref, secret)
 
 
-def safely(ref: Ref, flow: Flow[T]) -> Flow[T | None]:
+def warn_on_failure(ref: Ref, flow: Flow[T]) -> Flow[T | None]:
     """The result of ``flow``; if the store fails, ``None`` and one warning, which names ``ref``."""
     try:
         return (yield from flow)
@@ -392,21 +394,21 @@ def safely(ref: Ref, flow: Flow[T]) -> Flow[T | None]:
         return None
 
 
-def revealed_value(operations: Operations, ref: Ref, flow: Flow[Secret]) -> Flow[str]:
+def reveal_value(operations: Operations, ref: Ref, flow: Flow[Secret]) -> Flow[str]:
     return operations.text(ref, (yield from flow))
 
 
-def revealed_many(operations: Operations, service: str, flow: Flow[Several[Secret]]) -> Flow[Several[str]]:
-    from ..model.several import Several
+def reveal_many(operations: Operations, service: str, flow: Flow[PartialValues[Secret]]) -> Flow[PartialValues[str]]:
+    from ..model.several import PartialValues
 
     found = yield from flow
-    texts: Several[str] = Several(unreadable=found.unreadable)
+    texts: PartialValues[str] = PartialValues(unreadable=found.unreadable)
     for name, secret in found.items():
         try:
             texts[name] = operations.text((service, name), secret)
         except CorruptError as error:
             texts.unreadable[name] = error
     for reason in texts.unreadable.values():
-        forget(reason)  # it is raised when the program asks for that name
+        scrub_error(reason)  # it is raised when the program asks for that name
         warn(f"skipped an unreadable secret: {reason}", UnreadableWarning)
     return texts

@@ -10,10 +10,10 @@ from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Ref, Secret, standard_names
 from .arguments import MISSING, read_name, read_names, read_set
-from .body import SecretsBody, revealed, revealed_value, safely
+from .body import SecretsBody, reveal_optional, reveal_value, warn_on_failure
 
 if TYPE_CHECKING:
-    from .hybrid import Read
+    from .hybrid import BulkRead
 
 
 class BoundBody:
@@ -38,8 +38,10 @@ class BoundBody:
         bound = getattr(self._secrets, "_service", None)  # a mock or a wrapper has none, or not a string
         default = bound if isinstance(bound, str) and bound else standard_names.SERVICE
         self._service = read_name(service if service is not None else default)
-        self._moved = service is None and self._service != standard_names.SERVICE  # since 1.3; see `earlier`
-        self._unnamed = service is None and not self._moved  # see `in_project`
+        self._has_legacy_fallback = (
+            service is None and self._service != standard_names.SERVICE
+        )  # since 1.3; see `earlier`
+        self._has_project_fallback = service is None and not self._has_legacy_fallback  # see `in_project`
 
     def _ref(self, name: str) -> Ref:
         return Ref(self._service, read_name(name))
@@ -57,7 +59,7 @@ class ManagerBody(BoundBody):
     def store_securely(self, name: str, value: str | Secret) -> Flow[None]:
         """Store a secret in this manager's service. An empty value deletes the secret."""
         call = read_set(self._service, name, value, "enterprise", False)
-        if self._moved:
+        if self._has_legacy_fallback:
             from . import earlier
 
             return earlier.store(self._secrets.operations, call.ref, call.value)
@@ -72,16 +74,16 @@ class ManagerBody(BoundBody):
     def safe_get(self, name: str) -> Flow[str | None]:
         """Like `retrieve_securely`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         ref = self._ref(name)
-        return safely(ref, self._get(ref))
+        return warn_on_failure(ref, self._get(ref))
 
     def _get(self, ref: Ref) -> Flow[str | None]:
         operations = self._secrets.operations.texts
-        value = yield from revealed(operations, ref, operations.get(ref))
-        if value is None and self._moved:
+        value = yield from reveal_optional(operations, ref, operations.get(ref))
+        if value is None and self._has_legacy_fallback:
             from . import earlier
 
             return (yield from earlier.get(operations, ref))
-        if value is None and self._unnamed:
+        if value is None and self._has_project_fallback:
             from . import in_project
 
             return (yield from in_project.get(operations, ref.name))
@@ -106,7 +108,7 @@ class ConfigBody(BoundBody):
     @verb
     def get_api_token(self) -> Flow[str]:
         """Return the secret ``tier-api-token`` or the variable ``TIER_API_TOKEN``, or raise `NotFoundError`."""
-        return self._resolve_as_before(standard_names.API_TOKEN, None)
+        return self._resolve_with_fallbacks(standard_names.API_TOKEN, None)
 
     @verb
     def get_database_url(self) -> Flow[str]:
@@ -127,9 +129,13 @@ class ConfigBody(BoundBody):
         operations = self._secrets.operations.texts
 
         def find(service: str) -> Flow[str]:
-            return revealed_value(operations, Ref(service, "db-host"), find_url(operations, service, self._services))
+            return reveal_value(operations, Ref(service, "db-host"), find_url(operations, service, self._services))
 
-        return self._or_in_project("db-password", find(self._service), find) if self._unnamed else find(self._service)
+        return (
+            self._fall_back_to_project("db-password", find(self._service), find)
+            if self._has_project_fallback
+            else find(self._service)
+        )
 
     @verb
     def resolve(self, name: str, env: str | None = None, *, default: str = MISSING) -> Flow[str]:
@@ -149,8 +155,8 @@ class ConfigBody(BoundBody):
         if default is not MISSING and not isinstance(default, str):
             raise ArgumentTypeError("Expected 'default' to be a string")
         if default is MISSING:
-            return self._resolve_as_before(name, env)
-        return _or(lambda: default, self._resolve(name, env))
+            return self._resolve_with_fallbacks(name, env)
+        return _default_if_missing(lambda: default, self._resolve(name, env))
 
     @verb
     def resolve_many(self, names: Iterable[str]) -> Flow[dict[str, str]]:
@@ -168,31 +174,33 @@ class ConfigBody(BoundBody):
         return self._resolve_each(wanted)
 
     def _resolve_each(self, names: Sequence[str]) -> Flow[dict[str, str]]:
-        from .hybrid import all_of, read_together
+        from .hybrid import collect_all, read_together
 
         read = yield from read_together(self._secrets.operations.texts, self._service, names)
-        return (yield from all_of({name: self._resolve(name, None, read) for name in names}))
+        return (yield from collect_all({name: self._resolve(name, None, read) for name in names}))
 
-    def _resolve(self, name: str, env: str | None, read: Read | None = None) -> Flow[str]:
-        variable = standard_names.variable_of(self._service, name) if env is None else env
+    def _resolve(self, name: str, env: str | None, read: BulkRead | None = None) -> Flow[str]:
+        variable = standard_names.variable_for_name(self._service, name) if env is None else env
         return self._find(self._ref(name), variable, read=read)
 
-    def _resolve_as_before(self, name: str, env: str | None) -> Flow[str]:
+    def _resolve_with_fallbacks(self, name: str, env: str | None) -> Flow[str]:
         """Resolve a value, falling back to the current project or to where version 1.3 would have found it."""
         ref = self._ref(name)
-        variables = standard_names.variables_of(self._service, name) if env is None else (env,)
+        variables = standard_names.variables_for_name(self._service, name) if env is None else (env,)
         found = self._find(ref, *variables)
-        if self._unnamed:
-            return self._or_in_project(ref.name, found, lambda service: self._find(Ref(service, ref.name), *variables))
-        return self._or_earlier(ref, found) if self._moved else found
+        if self._has_project_fallback:
+            return self._fall_back_to_project(
+                ref.name, found, lambda service: self._find(Ref(service, ref.name), *variables)
+            )
+        return self._fall_back_to_legacy(ref, found) if self._has_legacy_fallback else found
 
-    def _find(self, ref: Ref, *variables: str, read: Read | None = None) -> Flow[str]:
-        from .hybrid import hybrid
+    def _find(self, ref: Ref, *variables: str, read: BulkRead | None = None) -> Flow[str]:
+        from .hybrid import find_in_store_or_env
 
         operations, named = self._secrets.operations.texts, [read_name(each) for each in variables]
-        return revealed_value(operations, ref, hybrid(operations, ref, named, self._services, read))
+        return reveal_value(operations, ref, find_in_store_or_env(operations, ref, named, self._services, read))
 
-    def _or_in_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
+    def _fall_back_to_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
         from . import in_project
 
         own = yield from in_project.find_own_service(self._secrets.operations, self._ref(name))
@@ -204,9 +212,9 @@ class ConfigBody(BoundBody):
             if error.service != self._service:  # a reference leads nowhere
                 raise
             missing = error
-        return (yield from in_project.first(missing, find))
+        return (yield from in_project.find_in_services(missing, find))
 
-    def _or_earlier(self, ref: Ref, flow: Flow[str]) -> Flow[str]:
+    def _fall_back_to_legacy(self, ref: Ref, flow: Flow[str]) -> Flow[str]:
         try:
             return (yield from flow)
         except NotFoundError as error:
@@ -221,7 +229,7 @@ class ConfigBody(BoundBody):
         return found
 
 
-def _or(default: Callable[[], str], flow: Flow[str]) -> Flow[str]:
+def _default_if_missing(default: Callable[[], str], flow: Flow[str]) -> Flow[str]:
     """The value, or else the default, which is not a local variable here: an error's frames would show it."""
     try:
         return (yield from flow)

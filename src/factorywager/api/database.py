@@ -13,7 +13,7 @@ from ..model.locked import LockedBuffer
 from ..operations import Operations
 
 if TYPE_CHECKING:
-    from .hybrid import Read
+    from .hybrid import BulkRead
 
 FIELDS = ("host", "port", "user", "password", "database")
 
@@ -22,7 +22,7 @@ _UNRESERVED = frozenset(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01
 _HEX = b"0123456789ABCDEF"
 
 
-class Database(NamedTuple):
+class DatabaseCredentials(NamedTuple):
     """A database's address and credentials. ``port`` is a string, as it is stored."""
 
     host: str
@@ -36,7 +36,7 @@ class Database(NamedTuple):
         values = [self.password if field == "password" else Secret(getattr(self, field)) for field in FIELDS]
         return dict(zip(standard_names.DATABASE, values, strict=True))
 
-    def place(self) -> str:
+    def url_without_password(self) -> str:
         """`url` without the password.
 
         Raises:
@@ -49,7 +49,7 @@ class Database(NamedTuple):
                 "the stored db-port is not a valid port number",
                 hint="run `fw store-db` to store the connection settings again",
             )
-        return f"postgresql://{_encoded(self.user)}@{_authority(self.host)}:{self.port}/{_encoded(self.database)}"
+        return f"postgresql://{_percent_encode(self.user)}@{_format_host(self.host)}:{self.port}/{_percent_encode(self.database)}"
 
     def url(self) -> Secret:
         """``postgresql://user:password@host:port/database`` with every part percent-encoded (libpq, section 34.1.1.2).
@@ -59,7 +59,7 @@ class Database(NamedTuple):
         Raises:
             CorruptError: the stored port is not a port number.
         """
-        login, _, rest = self.place().rpartition("@")
+        login, _, rest = self.url_without_password().rpartition("@")
         with self.password.bytes as password:
             buffer = LockedBuffer(3 * len(password))
             buffer.shrink(_encode_into(buffer.view, password))
@@ -76,7 +76,7 @@ def is_port(text: str) -> bool:
     return text.isascii() and text.isdecimal() and 1 <= int(text) <= 65535
 
 
-def checked(field: str, text: str) -> str:
+def validate_field(field: str, text: str) -> str:
     """One of the four fields besides the password, checked.
 
     Raises:
@@ -91,15 +91,15 @@ def checked(field: str, text: str) -> str:
     return text
 
 
-def from_url(url: Secret) -> dict[str, str]:
-    """The fields that a URL such as `Database.url` has.
+def parse_url(url: Secret) -> dict[str, str]:
+    """The fields that a URL such as `DatabaseCredentials.url` has.
 
     Raises:
         ArgumentValueError: it is a different kind of URL, or has parts besides the five fields.
     """
     from urllib.parse import unquote
 
-    from ..detection.login import login_of
+    from ..detection.login import parse_login
 
     text = url.reveal()
     scheme, _, rest = text.partition("://")
@@ -112,7 +112,7 @@ def from_url(url: Secret) -> dict[str, str]:
     authority, _, path = place.partition("/")
     address = authority.rpartition("@")[2]
     host, _, port = address.rpartition(":") if ":" in address.rpartition("]")[2] else (address, "", "")
-    login = login_of(text) if "@" in authority else None
+    login = parse_login(text) if "@" in authority else None
     found = {
         "host": unquote(host.removeprefix("[").removesuffix("]")),
         "port": port,
@@ -123,14 +123,14 @@ def from_url(url: Secret) -> dict[str, str]:
     return {field: value for field, value in found.items() if value}
 
 
-def store(operations: Operations, service: str, given: Database) -> Flow[None]:
+def store(operations: Operations, service: str, given: DatabaseCredentials) -> Flow[None]:
     """Write all five; as one change if the store can."""
     return operations.set_many(service, given.values())
 
 
 def load(
     operations: Operations, service: str, settings: Callable[[str], str | None] = lambda _: None
-) -> Flow[Database]:
+) -> Flow[DatabaseCredentials]:
     """Read all five, as `store` or a migration has named them; one that is a reference is followed.
 
     Args:
@@ -140,10 +140,10 @@ def load(
         NotFoundError: some are missing, and the message names them; or a reference names an entry that does not exist.
         ConflictError: references lead in a circle.
     """
-    found = yield from operations.get_many(service, _names(service))
-    names = yield from _in_use(operations, service, found)
+    found = yield from operations.get_many(service, _list_candidate_names(service))
+    names = yield from _find_names_in_use(operations, service, found)
     for name, stored in names.items():
-        if stored not in found and (text := settings(standard_names.variable_of(standard_names.SERVICE, name))):
+        if stored not in found and (text := settings(standard_names.variable_for_name(standard_names.SERVICE, name))):
             found[stored] = Secret(text)
     missing = [name for name in names.values() if name not in found]
     if missing:
@@ -164,30 +164,31 @@ def load(
         if name != "db-password"
     }
     password = values["db-password"]
-    return Database(texts["db-host"], texts["db-port"], texts["db-user"], password, texts["db-database"])
+    return DatabaseCredentials(texts["db-host"], texts["db-port"], texts["db-user"], password, texts["db-database"])
 
 
-def _names(service: str) -> Sequence[str]:
+def _list_candidate_names(service: str) -> Sequence[str]:
     """The possible names of the five in a service."""
     own = () if service == standard_names.SERVICE else standard_names.MIGRATED_DATABASE
     return (*standard_names.DATABASE, *own)
 
 
-def _in_use(operations: Operations, service: str, found: Container[str]) -> Flow[dict[str, str]]:
+def _find_names_in_use(operations: Operations, service: str, found: Container[str]) -> Flow[dict[str, str]]:
     """The names that the entries of `DATABASE` have: where both are there, the one that was written later."""
     pairs = dict(zip(standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True))
     names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
     twice = {other: name for name, other in pairs.items() if name in found and other in found}
     if twice:
-        from ..project.other_names import in_force
+        from ..project.other_names import find_names_in_use
 
-        latest = yield from in_force(operations, service, twice)
+        latest = yield from find_names_in_use(operations, service, twice)
         names |= {name: other for other, name in twice.items() if latest.get(other) == other}
     return names
 
 
 def find_url(operations: Operations, service: str, services: Collection[str] = ()) -> Flow[Secret]:
-    """The URL made of the five values, each from the store, else from its environment variable; see `hybrid`.
+    """The URL made of the five values, each from the store, else from its environment variable; see
+    `find_in_store_or_env`.
 
     Raises:
         NotFoundError: neither place has some of them; the message names each.
@@ -197,25 +198,25 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
 
     .. versionadded:: 1.4
     """
-    from .hybrid import all_of, read_together
+    from .hybrid import collect_all, read_together
 
-    read = yield from read_together(operations, service, _names(service))
+    read = yield from read_together(operations, service, _list_candidate_names(service))
     in_use: dict[str, str] = {}
     if not isinstance(read, StoreError):
         with suppress(StoreError):  # the variables may have them
-            in_use = yield from _in_use(operations, service, read)
+            in_use = yield from _find_names_in_use(operations, service, read)
     flows = {}
     for field, *names in zip(FIELDS, standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True):
         order = names[::-1] if in_use.get(names[0]) == names[1] else names
         flows[field] = _find(operations, service, order, services, read)
-    values = yield from all_of(flows)
+    values = yield from collect_all(flows)
     password = values.pop("password")
     named = dict(zip(FIELDS, standard_names.DATABASE, strict=True))
     texts = {field: operations.text(Ref(service, named[field]), value) for field, value in values.items()}
     try:
-        return Database(**texts, password=password).url()
+        return DatabaseCredentials(**texts, password=password).url()
     except CorruptError as error:
-        variable = standard_names.variable_of(service, "db-port")
+        variable = standard_names.variable_for_name(service, "db-port")
         hint = f"run `fw store-db --service {service}` to store the connection settings again, or fix {variable}"
         raise operations.error(CorruptError, error.message, Ref(service, "db-port"), hint=hint) from None
     finally:
@@ -223,13 +224,15 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
 
 
 def _find(
-    operations: Operations, service: str, names: Sequence[str], services: Collection[str], read: Read
+    operations: Operations, service: str, names: Sequence[str], services: Collection[str], read: BulkRead
 ) -> Flow[Secret]:
     """The value under the first of two names, else under the one that a migration gives it in a project's service."""
-    from .hybrid import hybrid
+    from .hybrid import find_in_store_or_env
 
     first, second = (
-        hybrid(operations, Ref(service, name), (standard_names.variable_of(service, name),), services, read)
+        find_in_store_or_env(
+            operations, Ref(service, name), (standard_names.variable_for_name(service, name),), services, read
+        )
         for name in names
     )
     try:
@@ -244,14 +247,14 @@ def _find(
         raise missing from None
 
 
-def _authority(host: str) -> str:
+def _format_host(host: str) -> str:
     if ":" not in host:
-        return _encoded(host)  # also a socket's directory: libpq expects its slashes encoded
+        return _percent_encode(host)  # also a socket's directory: libpq expects its slashes encoded
     address, _, zone = host.partition("%")
-    return f"[{address}%25{_encoded(zone)}]" if zone else f"[{address}]"  # RFC 6874
+    return f"[{address}%25{_percent_encode(zone)}]" if zone else f"[{address}]"  # RFC 6874
 
 
-def _encoded(text: str) -> str:
+def _percent_encode(text: str) -> str:
     from urllib.parse import quote
 
     return quote(text, safe="")

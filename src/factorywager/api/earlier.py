@@ -10,7 +10,7 @@ from __future__ import annotations
 from ..errors import StoreError, warn
 from ..flow import Flow
 from ..model import Ref, Secret, standard_names
-from ..model.ref import typed
+from ..model.ref import format_ref_arguments
 from ..operations import Operations
 from ..operations.follow import follow
 
@@ -21,28 +21,29 @@ def get(operations: Operations, ref: Ref, *, follows: bool = False) -> Flow[str 
     Args:
         follows: whether a reference there stands for the value that it leads to.
     """
-    earlier = Ref(standard_names.SERVICE, ref.name)
-    value = yield from operations.get(earlier)
+    legacy_ref = Ref(standard_names.SERVICE, ref.name)
+    value = yield from operations.get(legacy_ref)
     if value is None:
         return None
     warn(
-        f"{ref} was not found, so {earlier} is used instead, as in version 1.3. Run `fw set {typed(ref)}` to store "
-        f"the secret, or pass service={earlier.service!r}",
+        f"{ref} was not found, so {legacy_ref} is used instead, as in version 1.3. Run `fw set "
+        f"{format_ref_arguments(ref)}` to store "
+        f"the secret, or pass service={legacy_ref.service!r}",
         FutureWarning,
     )
-    return operations.text(earlier, (yield from follow(operations, value)) if follows else value)
+    return operations.text(legacy_ref, (yield from follow(operations, value)) if follows else value)
 
 
 def store(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
     """Store a value, and warn if the default service's entry of that name is the one that was used until now."""
-    earlier, deletes = Ref(standard_names.SERVICE, ref.name), value.empty
-    stays = False
+    legacy_ref, deletes = Ref(standard_names.SERVICE, ref.name), value.empty
+    legacy_exists = False
     try:
         if deletes or not (yield from operations.exists(ref)):
-            stays = yield from operations.exists(earlier)
+            legacy_exists = yield from operations.exists(legacy_ref)
     except StoreError:
         pass  # a user who may write need not be allowed to read
     yield from operations.set(ref, value)
-    if stays:
+    if legacy_exists:
         done = "was deleted" if deletes else "was stored"
-        warn(f"{ref} {done}, but {earlier}, which version 1.3 used instead, was not changed", FutureWarning)
+        warn(f"{ref} {done}, but {legacy_ref}, which version 1.3 used instead, was not changed", FutureWarning)

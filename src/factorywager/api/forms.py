@@ -42,7 +42,7 @@ class MakeOptions(EntryOptions):
     make: NotRequired[Callable[[], Text | Awaitable[Text]]]
 
 
-class OfEntry(Protocol[T_co]):
+class EntrySignature(Protocol[T_co]):
     """``verb(service, name)``, ``verb({"service": …, "name": …})``; ``verb(name)`` on a facade with a service."""
 
     @overload
@@ -55,8 +55,8 @@ class OfEntry(Protocol[T_co]):
     def __call__(self, options: EntryOptions, /) -> T_co: ...
 
 
-class OfVersion(Protocol[T_co]):
-    """The call forms of `OfEntry`, with the number of a version."""
+class VersionSignature(Protocol[T_co]):
+    """The call forms of `EntrySignature`, with the number of a version."""
 
     @overload
     def __call__(self, service: str, name: str, *, number: int) -> T_co: ...
@@ -68,8 +68,8 @@ class OfVersion(Protocol[T_co]):
     def __call__(self, options: EntryOptions, /, *, number: int) -> T_co: ...
 
 
-class OfValue(Protocol[T_co]):
-    """``set``: as `OfEntry`, with a value."""
+class SetSignature(Protocol[T_co]):
+    """``set``: as `EntrySignature`, with a value."""
 
     @overload
     def __call__(
@@ -116,8 +116,8 @@ class OfValue(Protocol[T_co]):
     ) -> T_co: ...
 
 
-class OfMaker(Protocol[T_co, M_contra]):
-    """``get_or_create``: as `OfEntry`, with a function that makes the value."""
+class GetOrCreateSignature(Protocol[T_co, M_contra]):
+    """``get_or_create``: as `EntrySignature`, with a function that makes the value."""
 
     @overload
     def __call__(self, service: str, name: str, make: Callable[[], M_contra]) -> T_co: ...
@@ -129,7 +129,7 @@ class OfMaker(Protocol[T_co, M_contra]):
     def __call__(self, options: MakeOptions, /, *, make: Callable[[], M_contra] = ...) -> T_co: ...
 
 
-class OfNames(Protocol[T_co]):
+class GetManySignature(Protocol[T_co]):
     """``get_many``: some or all entries of a service; ``get_many(["name"])`` on a facade with a service."""
 
     @overload
@@ -138,7 +138,7 @@ class OfNames(Protocol[T_co]):
     def __call__(self, names: list[str] | tuple[str, ...] | set[str], /) -> T_co: ...
 
 
-class OfValues(Protocol[T_co]):
+class SetManySignature(Protocol[T_co]):
     """``set_many``: values by name; ``set_many({"name": "value"})`` on a facade with a service."""
 
     @overload

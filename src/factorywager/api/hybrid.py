@@ -9,13 +9,13 @@ from typing import TypeAlias, TypeVar
 
 from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError, UnreadableWarning, again, warn
 from ..flow import Flow
-from ..flow.blocking import forget
+from ..flow.blocking import scrub_error
 from ..model import Ref, Secret
-from ..model.ref import typed
-from ..model.several import Several
+from ..model.ref import format_ref_arguments
+from ..model.several import PartialValues
 from ..operations import Operations
 from ..operations.follow import follow
-from ..stores.chain import TriedStore, first
+from ..stores.chain import TriedStore, find_first
 
 T = TypeVar("T")
 
@@ -23,11 +23,11 @@ _STORE = "the store"
 
 
 # The store's values of several entries of a service, or the failure of all.
-Read: TypeAlias = Several[Secret] | StoreError
+BulkRead: TypeAlias = PartialValues[Secret] | StoreError
 
 
-def read_together(operations: Operations, service: str, names: Sequence[str]) -> Flow[Read]:
-    """Read several entries as one, for `hybrid`.
+def read_together(operations: Operations, service: str, names: Sequence[str]) -> Flow[BulkRead]:
+    """Read several entries as one, for `find_in_store_or_env`.
 
     So the parts of a login belong together, also while another process replaces them; and a store that does not answer
     is waited for once.
@@ -35,16 +35,16 @@ def read_together(operations: Operations, service: str, names: Sequence[str]) ->
     try:
         return (yield from operations.get_readable(service, names))
     except StoreError as error:
-        forget(error)
+        scrub_error(error)
         return error
 
 
-def hybrid(
+def find_in_store_or_env(
     operations: Operations,
     ref: Ref,
     variables: Sequence[str],
     services: Collection[str] = (),
-    read: Read | None = None,
+    read: BulkRead | None = None,
 ) -> Flow[Secret]:
     """The entry's value from the store, else from the first of the environment variables that is set.
 
@@ -63,15 +63,17 @@ def hybrid(
         ConflictError: references lead in a circle.
         StoreError: the store failed and no variable is set.
     """
-    looks: list[tuple[str, Callable[[], Flow[Secret | None]]]] = [(_STORE, partial(_stored, operations, ref, read))]
-    looks += [(f"the environment variable {each}", partial(_set, each)) for each in variables]
+    lookups: list[tuple[str, Callable[[], Flow[Secret | None]]]] = [
+        (_STORE, partial(_read_store, operations, ref, read))
+    ]
+    lookups += [(f"the environment variable {each}", partial(_read_variable, each)) for each in variables]
     tried: list[TriedStore] = []
-    found = yield from first(looks, lambda look: look(), lambda error: not error.is_protected, tried)
+    found = yield from find_first(lookups, lambda look: look(), lambda error: not error.is_protected, tried)
     failure = next((each.failure for each in tried if each.failure is not None), None)
     if len(tried) > 1 and failure is None:
-        from ..project.other_names import standing
+        from ..project.other_names import find_stored_spelling
 
-        other = yield from standing(operations, ref)
+        other = yield from find_stored_spelling(operations, ref)
         if other != ref:
             return (yield from follow(operations, (yield from operations.require(other))))
     if found is not None:
@@ -86,11 +88,11 @@ def hybrid(
         NotFoundError,
         f"not found in {' or '.join(each.place for each in tried)}",
         ref,
-        hint=f"run `fw set {typed(ref)}` to store it, or set {variables[0]}",
+        hint=f"run `fw set {format_ref_arguments(ref)}` to store it, or set {variables[0]}",
     )
 
 
-def _stored(operations: Operations, ref: Ref, read: Read | None) -> Flow[Secret | None]:
+def _read_store(operations: Operations, ref: Ref, read: BulkRead | None) -> Flow[Secret | None]:
     """The store's value; one that is not text is a failure of the store, as the search is for text."""
     if isinstance(read, StoreError):
         raise again(read)
@@ -103,7 +105,7 @@ def _stored(operations: Operations, ref: Ref, read: Read | None) -> Flow[Secret 
     return value
 
 
-def _set(variable: str) -> Flow[Secret | None]:
+def _read_variable(variable: str) -> Flow[Secret | None]:
     """The value of an environment variable; an empty one counts as not set."""
     yield from ()
     value = os.environ.get(variable)
@@ -114,7 +116,7 @@ def _set(variable: str) -> Flow[Secret | None]:
         raise CorruptError(text, hint="set it to UTF-8 text, or unset it") from None
 
 
-def all_of(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
+def collect_all(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
     """The results of several searches, by name.
 
     Raises:

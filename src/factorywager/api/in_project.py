@@ -18,15 +18,15 @@ from ..model import Ref
 from ..model.settings import Settings
 from ..operations import Operations
 from ..operations.follow import follow
-from ..project.folders import declared_services, service_of
-from ..project.other_names import standing
-from .place import folders, program_files
+from ..project.folders import find_folder_service, list_declared_services
+from ..project.other_names import find_stored_spelling
+from .place import list_program_files, list_search_folders
 
 
 def get(operations: Operations, name: str) -> Flow[str | None]:
     """The value of the project's entry of that name; ``None`` if there is no project, or no such entry."""
-    for service in _services():
-        ref = yield from standing(operations, Ref(service, name))
+    for service in _list_project_services():
+        ref = yield from find_stored_spelling(operations, Ref(service, name))
         value = yield from operations.get(ref)
         if value is not None:
             return operations.text(ref, (yield from follow(operations, value)))
@@ -36,20 +36,20 @@ def get(operations: Operations, name: str) -> Flow[str | None]:
 def find_own_service(operations: Operations, shared: Ref) -> Flow[str | None]:
     """The project's service, if it has an entry that the shared service has too: that one may be another project's."""
     with suppress(FactoryWagerError):  # the read that follows reports it
-        for service in _services():
-            own = yield from standing(operations, Ref(service, shared.name))
+        for service in _list_project_services():
+            own = yield from find_stored_spelling(operations, Ref(service, shared.name))
             if service != shared.service and (yield from operations.exists(own)):
                 return service if (yield from operations.exists(shared)) else None
     return None
 
 
-def first(missing: NotFoundError, find: Callable[[str], Flow[str]]) -> Flow[str]:
+def find_in_services(missing: NotFoundError, find: Callable[[str], Flow[str]]) -> Flow[str]:
     """The value in the first of the project's services that has it.
 
     Raises:
         NotFoundError: none has it, and it is ``missing``; or a reference there leads nowhere.
     """
-    for service in _services():
+    for service in _list_project_services():
         try:
             return (yield from find(service))
         except NotFoundError as error:
@@ -58,15 +58,15 @@ def first(missing: NotFoundError, find: Callable[[str], Flow[str]]) -> Flow[str]
     raise missing
 
 
-def _services() -> Sequence[str]:
-    from ..project.project import load
+def _list_project_services() -> Sequence[str]:
+    from ..project.project import load_project
     from .project import program_version
 
     profiles, version = Settings.current().profiles, program_version()
-    for folder in folders(program_files()):
+    for folder in list_search_folders(list_program_files()):
         with suppress(FactoryWagerError):
-            if found := declared_services(folder, partial(load, folder, profiles, os.environ, version)):
+            if found := list_declared_services(folder, partial(load_project, folder, profiles, os.environ, version)):
                 return found
-            if own := service_of(folder):
+            if own := find_folder_service(folder):
                 return (own,)
     return ()

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..errors import NotFoundError
-from ..project.location import here, may_have_project
+from ..project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
     from ..project.project import Project
@@ -22,7 +22,7 @@ _PYTHON: Final = os.path.dirname(os.__file__) + os.sep
 _INSTALLED: Final = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
 
 
-def program_files() -> Sequence[str]:
+def list_program_files() -> Sequence[str]:
     """The program's own files, without Python's and those of installed packages: those that call, the nearest first.
 
     Then come the settings of Django, which reads them before it configures anything, and the file that was started.
@@ -34,16 +34,16 @@ def program_files() -> Sequence[str]:
         frame = frame.f_back  # type: ignore[assignment]
     for name in (os.environ.get("DJANGO_SETTINGS_MODULE", ""), "__main__"):
         files.append(getattr(sys.modules.get(name), "__file__", None) or "")
-    return [file for file in dict.fromkeys(files) if _is_own(file)]
+    return [file for file in dict.fromkeys(files) if _is_program_file(file)]
 
 
-def _is_own(file: str) -> bool:
+def _is_program_file(file: str) -> bool:
     return not file.startswith(("<", _PACKAGE, _PYTHON)) and not any(each in file for each in _INSTALLED)
 
 
-def folders(files: Sequence[str]) -> Iterator[str]:
+def list_search_folders(files: Sequence[str]) -> Iterator[str]:
     """The current directory, if there is one, and those of some files, as they are named and without links."""
-    yield here()
+    yield get_current_directory()
     seen = set()
     for file in files:
         if os.path.isfile(file):
@@ -54,8 +54,8 @@ def folders(files: Sequence[str]) -> Iterator[str]:
                     yield folder
 
 
-def found_project(files: Sequence[str], load: Callable[[str | None], Project]) -> Project:
-    """The project of the first of these `folders` that has one.
+def discover_project(files: Sequence[str], load: Callable[[str | None], Project]) -> Project:
+    """The project of the first of these `list_search_folders` that has one.
 
     Args:
         load: returns that of a directory, or of the current one.
@@ -63,7 +63,7 @@ def found_project(files: Sequence[str], load: Callable[[str | None], Project]) -
     Raises:
         NotFoundError: none has one.
     """
-    for folder in folders(files):
+    for folder in list_search_folders(files):
         if may_have_project(folder):
             with suppress(NotFoundError):  # a manifest above its repository is not its own
                 return load(folder)

@@ -16,13 +16,13 @@ from ..model.operation import Caller
 from ..model.reference import is_reference
 from ..model.settings import Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
-from ..project.delivery import check_declared, deliverable, visible
+from ..project.delivery import check_declared, list_deliverable, select_deliverable
 from ..project.inheritance import record_values
-from ..project.manifest.delivered import end_in_file
-from ..project.outcome import ValueOutcome, ValueStatus, revealed, wipe
+from ..project.manifest.delivered import get_required_newline
+from ..project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ..project.resolver import Resolver
-from ..stores.registry import late_store
-from .place import found_project, program_files
+from ..stores.registry import open_store_lazily
+from .place import discover_project, list_program_files
 
 if TYPE_CHECKING:
     from typing import TypedDict
@@ -74,7 +74,7 @@ class ProjectCall:
             raise ArgumentTypeError(f"unexpected keyword argument {sorted(unknown)[0]!r}")
         directory = where.get("directory")
         self._directory = None if directory is None else os.fspath(directory)
-        self._files = program_files() if directory is None else ()  # now: another thread may look for the project
+        self._files = list_program_files() if directory is None else ()  # now: another thread may look for the project
         profile = where.get("profile")
         named = profile if isinstance(profile, str) else ",".join(profile or ())
         self._settings = Settings.current(profile=named)
@@ -90,18 +90,20 @@ class ProjectCall:
             NotFoundError: there is no project.
             ArgumentValueError: the project's files have a mistake.
         """
-        made: Resolver = yield Work(self._made, Deadline(self._timeout), "could not read the project's manifest")
+        made: Resolver = yield Work(
+            self._create_resolver, Deadline(self._timeout), "could not read the project's manifest"
+        )
         return made
 
-    def _made(self) -> Resolver:
-        from ..project.project import load
+    def _create_resolver(self) -> Resolver:
+        from ..project.project import load_project
         from ..project.trust import Trust
-        from .body import copies
+        from .body import make_offline_cache
 
         def found(directory: str | None) -> Project:
-            return load(directory, self._profiles, os.environ, program_version())
+            return load_project(directory, self._profiles, os.environ, program_version())
 
-        project = found_project(self._files, found) if self._directory is None else found(self._directory)
+        project = discover_project(self._files, found) if self._directory is None else found(self._directory)
         for warning in project.warnings:
             warn(warning, UserWarning)
         if self._secrets is not None:
@@ -110,11 +112,11 @@ class ProjectCall:
             caller = Caller(reason=Settings.current().reason)
             interactive = may_prompt()
             operations = Operations(
-                late_store(),
+                open_store_lazily(),
                 timeout=self._timeout,
                 interactive=interactive,
                 caller=caller,
-                offline=copies(),
+                offline=make_offline_cache(),
                 unlocker=make_unlocker(may_ask=interactive),
             )
         kind = Resolver
@@ -177,7 +179,7 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
         raise ArgumentTypeError("Expected 'names' to be a list or other iterable of strings")
     resolver = yield from call.resolver()
     try:
-        wanted = admitted(resolver, names)
+        wanted = select_allowed_names(resolver, names)
         outcomes = yield from call.outcomes(resolver, wanted)
         try:
             if names is None:  # nobody has asked for a setting that has no usable value
@@ -189,29 +191,29 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
                 frozenset(name for name, each in outcomes.items() if each.declaration.secret),
             )
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
     finally:
         call.close(resolver)
 
 
-def secrets_of(where: Where) -> Flow[dict[str, str]]:
+def read_declared_secrets(where: Where) -> Flow[dict[str, str]]:
     """The values of all declared secrets, as far as there are any; others only from the environment."""
     call = ProjectCall(where, real=True)  # they are to be redacted
     resolver = yield from call.resolver()
     try:
         declared = resolver.manifest.declarations
-        names = [name for name in visible(resolver.manifest, "get") if declared[name].secret]
+        names = [name for name in list_deliverable(resolver.manifest, "get") if declared[name].secret]
         outcomes = yield from resolver.resolve_all(names, mint=where.get("mint", False), unlock=False)
         try:
             found = {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None}
             return found | {name: os.environ[name] for name in names if name not in found and name in os.environ}
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
     finally:
         call.close(resolver)
 
 
-def admitted(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
+def select_allowed_names(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
     """The variables that a program may have: those of these names, or all that a command would be given.
 
     Raises:
@@ -219,10 +221,10 @@ def admitted(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
         AccessDeniedError: a declaration is never delivered, or only in requests.
     """
     if names is None:
-        return [*visible(resolver.manifest, "run"), *resolver.list_settings()]
+        return [*list_deliverable(resolver.manifest, "run"), *resolver.list_settings()]
     declared = [name for name in names if name not in resolver.list_settings()]
     check_declared(resolver.manifest, declared)
-    there = visible(resolver.manifest, "get")
+    there = list_deliverable(resolver.manifest, "get")
     for name in declared:
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
@@ -249,22 +251,28 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
     except NotFoundError:
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
-        names = [name for name in visible(resolver.manifest, "run") if not resolver.is_inherited(name)]
+        names = [name for name in list_deliverable(resolver.manifest, "run") if not resolver.is_inherited(name)]
         own, delivery = resolver.environment, None
         if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
             from ..project.dotenv.loading import begin_delivery, load_variables
 
             delivery = begin_delivery(resolver, own, override=override)
         governed = resolver.dotenv.by_name if delivery is not None else ()
-        there = {} if override else _there(resolver, [name for name in names if name not in governed], own)
+        already_set = (
+            {} if override else _find_already_set(resolver, [name for name in names if name not in governed], own)
+        )
         outcomes = yield from resolver.resolve_for_program(
-            [name for name in names if name not in there], mint=where.get("mint", False), callers_first=not override
+            [name for name in names if name not in already_set],
+            mint=where.get("mint", False),
+            callers_first=not override,
         )
         try:
-            resolver.require({**(outcomes if delivery is None else delivery.excuse(outcomes)), **there})
-            given = deliverable(resolver.manifest, outcomes, "run")
+            resolver.require(
+                {**(outcomes if delivery is None else delivery.relax_requirements(outcomes)), **already_set}
+            )
+            given = select_deliverable(resolver.manifest, outcomes, "run")
             files = {name: each for name, each in given.items() if each.declaration.file}
-            variables = revealed({name: each for name, each in given.items() if name not in files})
+            variables = reveal_and_wipe({name: each for name, each in given.items() if name not in files})
             if delivery is not None:
                 variables = yield from load_variables(resolver, delivery, variables, own, override=override)
             for name, each in files.items():
@@ -278,8 +286,8 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
             _update(environment, {**restored, **variables, **record})
             return is_new or (bool(variables or given) and (override or delivery is not None))
         finally:
-            wipe(outcomes)
-            wipe(there)
+            wipe_outcomes(outcomes)
+            wipe_outcomes(already_set)
     finally:
         call.close(resolver)
 
@@ -316,12 +324,14 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
         names = [name for name in commented if name in declared and declared[name].reaches("get")]
         outcomes = yield from resolver.resolve_for_program(names)
         resolver.require(outcomes)
-        return revealed(outcomes)
+        return reveal_and_wipe(outcomes)
     finally:
         call.close(resolver)
 
 
-def _there(resolver: Resolver, names: Sequence[str], environment: Mapping[str, str]) -> dict[str, ValueOutcome]:
+def _find_already_set(
+    resolver: Resolver, names: Sequence[str], environment: Mapping[str, str]
+) -> dict[str, ValueOutcome]:
     """Return the outcomes of the declarations whose variables are already set, and are left unchanged.
 
     References are excluded: whatever set them (``flask run``, an editor) read a `.env` file without resolving them.
@@ -351,7 +361,7 @@ def _write_file(name: str, outcome: ValueOutcome) -> dict[str, str]:
     assert outcome.value is not None
     assert file is not None
     if sys.platform == "linux":
-        return {file.variable: _in_memory(file.name, file.mode, outcome.value)}
+        return {file.variable: _write_memory_file(file.name, file.mode, outcome.value)}
     else:
         warn(
             f"skipped {name}: load() cannot deliver a secret as a file on this platform; use `fw run` instead",
@@ -360,7 +370,7 @@ def _write_file(name: str, outcome: ValueOutcome) -> dict[str, str]:
         return {}
 
 
-def _in_memory(name: str, mode: int, value: Secret) -> str:
+def _write_memory_file(name: str, mode: int, value: Secret) -> str:
     """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
     if sys.platform != "linux":
         raise NotImplementedError
@@ -369,6 +379,6 @@ def _in_memory(name: str, mode: int, value: Secret) -> str:
     descriptor = create_memory_file(name)
     with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:
         file.write(view)
-        file.write(end_in_file(view))
+        file.write(get_required_newline(view))
     os.fchmod(descriptor, mode)
     return f"/proc/{os.getpid()}/fd/{descriptor}"

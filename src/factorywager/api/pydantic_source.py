@@ -9,9 +9,9 @@ from pydantic_settings import BaseSettings, EnvSettingsSource, PydanticBaseSetti
 
 from ..flow import Flow, blocking
 from ..model.secret import REDACTED
-from ..project.outcome import ValueOutcome, ValueStatus, wipe
+from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from . import project
-from .settings import kind_of, passed, python_value
+from .settings import get_declared_kind, to_pydantic_argument, to_python_value
 
 if TYPE_CHECKING:
     from typing import Self, Unpack
@@ -62,20 +62,22 @@ class ProjectSource(PydanticBaseSettingsSource):
         call = project.ProjectCall(self._where)
         resolver = yield from call.resolver()
         try:
-            environment = _Environment(self.settings_cls)
+            environment = _ProjectEnvSource(self.settings_cls)
             variables = environment.variables([*resolver.manifest.declarations, *resolver.list_settings()])
-            outcomes = yield from call.outcomes(resolver, project.admitted(resolver, [*variables]))
+            outcomes = yield from call.outcomes(resolver, project.select_allowed_names(resolver, [*variables]))
             try:
                 resolver.require({name: each for name, each in outcomes.items() if each.status not in _MISSING})
-                found = {variables[name]: _Text.of(each) for name, each in outcomes.items() if each.value is not None}
+                found = {
+                    variables[name]: _ResolvedText.of(each) for name, each in outcomes.items() if each.value is not None
+                }
                 return environment.fields(found)
             finally:
-                wipe(outcomes)
+                wipe_outcomes(outcomes)
         finally:
             call.close(resolver)
 
 
-class _Environment(EnvSettingsSource):
+class _ProjectEnvSource(EnvSettingsSource):
     """An `EnvSettingsSource` that reads a project's values instead of the environment."""
 
     def variables(self, declared: Iterable[str]) -> dict[str, str]:
@@ -85,55 +87,55 @@ class _Environment(EnvSettingsSource):
         folded = {variable.lower(): variable for variable in asked}
         found: dict[str, str] = {}
         for name in declared:
-            if self.case_sensitive and self._head(name, asked) is not None:
+            if self.case_sensitive and self._match_variable(name, asked) is not None:
                 found[name] = name
-            elif (head := self._head(name.lower(), folded)) is not None:
+            elif (head := self._match_variable(name.lower(), folded)) is not None:
                 found[name] = folded[head] + name[len(head) :].lower()
         return {name: variable for name, variable in found.items() if name == variable or variable not in found}
 
-    def fields(self, texts: Mapping[str, _Text]) -> dict[str, Any]:
+    def fields(self, texts: Mapping[str, _ResolvedText]) -> dict[str, Any]:
         """The values of the fields, from those of the variables."""
         self.env_vars = {name: text for name, text in texts.items() if text or not self.env_ignore_empty}
-        filled: dict[str, Any] = self._plain(self())
+        filled: dict[str, Any] = self._unwrap(self())
         return filled
 
-    def _head(self, name: str, variables: Iterable[str]) -> str | None:
+    def _match_variable(self, name: str, variables: Iterable[str]) -> str | None:
         """The variable that has this name, or within whose value it is."""
         within = self.env_nested_delimiter
         return next((each for each in variables if name == each or (within and name.startswith(each + within))), None)
 
     def prepare_field_value(self, field_name: str, field: FieldInfo, value: Any, value_is_complex: bool) -> Any:
         """The value of a field, converted by its declaration if the field is no text."""
-        made = super().prepare_field_value(field_name, field, value, value_is_complex)
-        if not isinstance(made, _Text) or self._is_nothing(made):
-            return made
-        return _hidden(passed(field.annotation, made.outcome), made.outcome)
+        result = super().prepare_field_value(field_name, field, value, value_is_complex)
+        if not isinstance(result, _ResolvedText) or self._is_none_marker(result):
+            return result
+        return _redact(to_pydantic_argument(field.annotation, result.outcome), result.outcome)
 
     def decode_complex_value(self, field_name: str, field: Any, value: Any) -> Any:
         """A list or a dict, converted by its declaration; else from JSON."""
-        if self._is_nothing(value):
+        if self._is_none_marker(value):
             return value
-        if isinstance(value, _Text) and kind_of(value.outcome) in ("list", "json"):
-            return _hidden(python_value(value.outcome, value), value.outcome)
+        if isinstance(value, _ResolvedText) and get_declared_kind(value.outcome) in ("list", "json"):
+            return _redact(to_python_value(value.outcome, value), value.outcome)
         try:
-            made = super().decode_complex_value(field_name, field, value)
+            result = super().decode_complex_value(field_name, field, value)
         except ValueError:
             return value  # pydantic names the field
-        return _hidden(made, value.outcome) if isinstance(value, _Text) else made
+        return _redact(result, value.outcome) if isinstance(value, _ResolvedText) else result
 
-    def _is_nothing(self, value: Any) -> bool:
+    def _is_none_marker(self, value: Any) -> bool:
         return self.env_parse_none_str is not None and value == self.env_parse_none_str
 
-    def _plain(self, value: Any) -> Any:
+    def _unwrap(self, value: Any) -> Any:
         """The same, with plain texts, and ``None`` for each that stands for it."""
         if isinstance(value, dict):
-            return {key: self._plain(each) for key, each in value.items()}
-        if not isinstance(value, _Text):
+            return {key: self._unwrap(each) for key, each in value.items()}
+        if not isinstance(value, _ResolvedText):
             return value
-        return None if self._is_nothing(value) else _hidden(passed(str, value.outcome), value.outcome)
+        return None if self._is_none_marker(value) else _redact(to_pydantic_argument(str, value.outcome), value.outcome)
 
 
-class _Text(str):
+class _ResolvedText(str):
     """A value's text, together with the `ValueOutcome` that it came from."""
 
     outcome: ValueOutcome
@@ -142,12 +144,12 @@ class _Text(str):
     def of(cls, outcome: ValueOutcome) -> Self:
         assert outcome.value is not None
         with outcome.value.bytes as view:
-            made = cls(view, "utf-8", "surrogateescape")  # a `Secret` need not be text
-        made.outcome = outcome
-        return made
+            result = cls(view, "utf-8", "surrogateescape")  # a `Secret` need not be text
+        result.outcome = outcome
+        return result
 
 
-class _Hidden(str):
+class _RedactedText(str):
     """A secret's text. pydantic treats it as a string, but its repr is redacted in validation errors."""
 
     __slots__ = ()
@@ -159,12 +161,12 @@ class _Hidden(str):
         return str, (str(self),)
 
 
-def _hidden(value: Any, outcome: ValueOutcome) -> Any:
+def _redact(value: Any, outcome: ValueOutcome) -> Any:
     """The same, with each text hidden if the declaration is of a secret."""
     if not outcome.declaration.secret:
         return value
     if isinstance(value, dict):
-        return {key: _hidden(each, outcome) for key, each in value.items()}
+        return {key: _redact(each, outcome) for key, each in value.items()}
     if isinstance(value, list):
-        return [_hidden(each, outcome) for each in value]
-    return _Hidden(value) if isinstance(value, str) else value
+        return [_redact(each, outcome) for each in value]
+    return _RedactedText(value) if isinstance(value, str) else value

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ..ledger.journal import Journal
-    from ..rotation.rotated import Rotated
+    from ..rotation.rotated import RotationRecord
     from ..rotation.rotations import Rotations
 
 T = TypeVar("T")
@@ -82,15 +82,15 @@ class RotationBody(BoundBody):
             ConflictError: the previous rotation is unfinished, or the target rejected the new value. Nothing changed.
             StoreError: the rotation was interrupted. Call `resume` to continue it, or `undo` to reverse it.
         """
-        from ..rotation.rotations import Task
+        from ..rotation.rotations import RotationTask
 
         here = os.getcwd()
-        task = Task(self._ref(name), driver, options or {}, here, also, overlap, leaked)
+        task = RotationTask(self._ref(name), driver, options or {}, here, also, overlap, leaked)
 
         def act(rotations: Rotations) -> Flow[RotationInfo]:
-            return _info((yield from rotations.rotate(task)))
+            return _build_info((yield from rotations.rotate(task)))
 
-        return self._with(act, ask)
+        return self._run_locked(act, ask)
 
     @verb
     def resume(self, name: str, *, waits: bool = True, force: bool = False) -> Flow[RotationInfo]:
@@ -106,10 +106,12 @@ class RotationBody(BoundBody):
         """
 
         def act(rotations: Rotations) -> Flow[RotationInfo]:
-            open_ones = [each for each in (yield from self._of(rotations, name)) if each.unfinished]
-            return _info((yield from rotations.resume(self._last(open_ones, name), waits=waits, force=force)))
+            open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.unfinished]
+            return _build_info(
+                (yield from rotations.resume(self._require_last(open_ones, name), waits=waits, force=force))
+            )
 
-        return self._with(act)
+        return self._run_locked(act)
 
     @verb
     def undo(self, name: str, *, force: bool = False) -> Flow[None]:
@@ -125,22 +127,24 @@ class RotationBody(BoundBody):
         """
 
         def act(rotations: Rotations) -> Flow[None]:
-            yield from rotations.undo(self._last((yield from self._of(rotations, name)), name), force=force)
+            yield from rotations.undo(
+                self._require_last((yield from self._list_journals(rotations, name)), name), force=force
+            )
 
-        return self._with(act)
+        return self._run_locked(act)
 
     @verb
     def status(self, name: str | None = None) -> Flow[list[RotationInfo]]:
         """Return the rotations that are in progress or can be undone, oldest first, for one secret or the service."""
 
         def act(rotations: Rotations) -> Flow[list[RotationInfo]]:
-            return [_info(journal) for journal in (yield from self._of(rotations, name))]
+            return [_build_info(journal) for journal in (yield from self._list_journals(rotations, name))]
 
-        return self._with(act)
+        return self._run_locked(act)
 
     # --- within -------------------------------------------------------------------------------------
 
-    def _with(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
+    def _run_locked(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
         """Act under the lock of the store's rotations, and release it."""
         from ..rotation.drivers import make
         from ..rotation.rotations import Rotations
@@ -151,24 +155,24 @@ class RotationBody(BoundBody):
         finally:
             rotations.close()
 
-    def _of(self, rotations: Rotations, name: str | None) -> Flow[list[Journal[Rotated]]]:
+    def _list_journals(self, rotations: Rotations, name: str | None) -> Flow[list[Journal[RotationRecord]]]:
         found = yield from rotations.journals()
         mine = [each for each in found if each.items[0].service == self._service]
         return [each for each in mine if name is None or name in each.items[0].names]
 
-    def _last(self, journals: Sequence[Journal[Rotated]], name: str) -> Journal[Rotated]:
+    def _require_last(self, journals: Sequence[Journal[RotationRecord]], name: str) -> Journal[RotationRecord]:
         if not journals:
             raise NotFoundError("no rotation found for this secret", service=self._service, name=name)
         return journals[-1]
 
 
-def _info(journal: Journal[Rotated]) -> RotationInfo:
+def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:
     from datetime import UTC, datetime
 
-    from ..rotation.rotated import said
+    from ..rotation.rotated import describe_state
 
     (rotated,) = journal.items
-    state = said(journal)
+    state = describe_state(journal)
     until = rotated.waits_until if state in ("installed", "draining") else None
     return RotationInfo(
         rotated.names[0],

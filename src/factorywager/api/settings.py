@@ -10,7 +10,7 @@ from ..errors import ArgumentTypeError, CorruptError, NotFoundError
 from ..flow import Flow, blocking
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
-from ..project.outcome import ValueOutcome, wipe
+from ..project.outcome import ValueOutcome, wipe_outcomes
 from . import project
 
 if TYPE_CHECKING:
@@ -55,14 +55,14 @@ class Settings:
             ArgumentValueError: a field is not declared in the manifest, or the manifest is invalid.
             StoreError: a source failed.
         """
-        return blocking.run(_loaded(cls, where))
+        return blocking.run(_load_model(cls, where))
 
     @classmethod
     async def aload(cls, **where: Unpack[project.Where]) -> Self:
         """Like `load`, but without blocking the event loop."""
         from ..flow import asynchronous
 
-        return await asynchronous.run(_loaded(cls, where))
+        return await asynchronous.run(_load_model(cls, where))
 
 
 class SettingsField(NamedTuple):
@@ -81,24 +81,24 @@ class SettingsField(NamedTuple):
     required: bool
 
 
-def _loaded(model: type[T], where: project.Where) -> Flow[T]:
-    fields_of(model, ())  # first: whether it has any does not depend on the project
+def _load_model(model: type[T], where: project.Where) -> Flow[T]:
+    list_fields(model, ())  # first: whether it has any does not depend on the project
     call = project.ProjectCall(where)
     resolver: Resolver = yield from call.resolver()
     try:
-        fields = fields_of(model, {*resolver.manifest.declarations, *resolver.list_settings()})
-        names = project.admitted(resolver, [field.variable for field in fields])
+        fields = list_fields(model, {*resolver.manifest.declarations, *resolver.list_settings()})
+        names = project.select_allowed_names(resolver, [field.variable for field in fields])
         outcomes = yield from call.outcomes(resolver, names)
         try:
             resolver.require(outcomes)
-            return _instance(model, fields, outcomes)
+            return _instantiate(model, fields, outcomes)
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
     finally:
         call.close(resolver)
 
 
-def _instance(model: type[T], fields: list[SettingsField], outcomes: Mapping[str, ValueOutcome]) -> T:
+def _instantiate(model: type[T], fields: list[SettingsField], outcomes: Mapping[str, ValueOutcome]) -> T:
     missing = [each.variable for each in fields if each.required and outcomes[each.variable].value is None]
     if missing:
         raise NotFoundError(
@@ -107,7 +107,9 @@ def _instance(model: type[T], fields: list[SettingsField], outcomes: Mapping[str
         )
     is_pydantic = hasattr(model, "model_fields")
     values = {
-        field.key: passed(field.annotation, outcome) if is_pydantic else _converted(field, outcome)
+        field.key: to_pydantic_argument(field.annotation, outcome)
+        if is_pydantic
+        else _convert_for_dataclass(field, outcome)
         for field in fields
         if (outcome := outcomes[field.variable]).value is not None
     }
@@ -123,7 +125,7 @@ def _instance(model: type[T], fields: list[SettingsField], outcomes: Mapping[str
 # --- fields ---------------------------------------------------------------------------------
 
 
-def fields_of(model: type[Any], declared: Collection[str]) -> list[SettingsField]:
+def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsField]:
     """The fields of a dataclass or a pydantic model.
 
     Args:
@@ -133,11 +135,11 @@ def fields_of(model: type[Any], declared: Collection[str]) -> list[SettingsField
         ArgumentTypeError: it is neither.
     """
     if hasattr(model, "model_fields"):
-        made = []
+        fields = []
         for name, each in model.model_fields.items():
-            key, variable = _alias(each, declared) or (name, name.upper())
-            made.append(SettingsField(key, variable, each.annotation, each.is_required()))
-        return made
+            key, variable = _find_alias(each, declared) or (name, name.upper())
+            fields.append(SettingsField(key, variable, each.annotation, each.is_required()))
+        return fields
     import dataclasses
     from typing import get_type_hints
 
@@ -157,7 +159,7 @@ def fields_of(model: type[Any], declared: Collection[str]) -> list[SettingsField
     ]
 
 
-def _alias(field: Any, declared: Collection[str]) -> tuple[str, str] | None:
+def _find_alias(field: Any, declared: Collection[str]) -> tuple[str, str] | None:
     """The argument for a pydantic field with an alias, and its declaration; ``None`` without an alias.
 
     Pydantic-settings finds the variable of an alias in small letters, too.
@@ -171,18 +173,18 @@ def _alias(field: Any, declared: Collection[str]) -> tuple[str, str] | None:
 # --- values ---------------------------------------------------------------------------------
 
 
-def passed(annotation: Any, outcome: ValueOutcome) -> Any:
+def to_pydantic_argument(annotation: Any, outcome: ValueOutcome) -> Any:
     """The argument for a field of a pydantic model, which converts texts by itself."""
     assert outcome.value is not None
     if annotation is Secret:
         return Secret(outcome.value.bytes)
     text = outcome.value.reveal()
-    if kind_of(outcome) in ("list", "json", "duration") and not _is_text(annotation):
-        return python_value(outcome, text)
+    if get_declared_kind(outcome) in ("list", "json", "duration") and not _is_text(annotation):
+        return to_python_value(outcome, text)
     return text
 
 
-def _converted(field: SettingsField, outcome: ValueOutcome) -> Any:
+def _convert_for_dataclass(field: SettingsField, outcome: ValueOutcome) -> Any:
     """The argument for a dataclass.
 
     Raises:
@@ -198,10 +200,10 @@ def _converted(field: SettingsField, outcome: ValueOutcome) -> Any:
     text = outcome.value.reveal()
     if wanted in (str, Any):
         return text
-    make = _MADE.get(getattr(wanted, "__name__", ""))
-    if make is not None and kind_of(outcome) not in _OTHERS:
-        return _checked(outcome, make, text)
-    value = python_value(outcome, text)
+    make = _SCALAR_KINDS.get(getattr(wanted, "__name__", ""))
+    if make is not None and get_declared_kind(outcome) not in _UNIT_KINDS:
+        return _convert_scalar(outcome, make, text)
+    value = to_python_value(outcome, text)
     origin = getattr(wanted, "__origin__", wanted)
     if origin is Literal:
         if value in get_args(wanted):
@@ -210,11 +212,11 @@ def _converted(field: SettingsField, outcome: ValueOutcome) -> Any:
     if not isinstance(origin, type) or isinstance(value, origin):
         return value
     with suppress(ValueError, ArithmeticError):  # their texts may have the value
-        return _made(outcome, origin, text, value)
+        return _construct_value(outcome, origin, text, value)
     raise CorruptError(f"the value of {outcome.name} cannot be converted to {origin.__name__}")
 
 
-def _made(outcome: ValueOutcome, wanted: type[Any], text: str, value: Any) -> Any:
+def _construct_value(outcome: ValueOutcome, wanted: type[Any], text: str, value: Any) -> Any:
     """An instance of a class of the standard library, or of an `Enum`, by its value."""
     from datetime import timedelta
     from decimal import Decimal
@@ -228,40 +230,41 @@ def _made(outcome: ValueOutcome, wanted: type[Any], text: str, value: Any) -> An
         return wanted(text)
     if issubclass(wanted, tuple | set | frozenset) and isinstance(value, list):
         return wanted(value)
-    if kind_of(outcome) == "duration" and wanted in (timedelta, int):
+    if get_declared_kind(outcome) == "duration" and wanted in (timedelta, int):
         return timedelta(seconds=value) if wanted is timedelta else int(value)
     raise ArgumentTypeError(
-        f"type mismatch: {outcome.name} is declared as {kind_of(outcome)}, but the field's type is {wanted.__name__}",
+        f"type mismatch: {outcome.name} is declared as {get_declared_kind(outcome)}, but the field's type is "
+        f"{wanted.__name__}",
         hint="change the type in factorywager.toml, or the field's annotation",
     )
 
 
-_OTHERS = frozenset({"duration", "bytes"})
+_UNIT_KINDS = frozenset({"duration", "bytes"})
 
 
-def _checked(outcome: ValueOutcome, make: str, text: str) -> Any:
-    from ..model.fields import InvalidError
+def _convert_scalar(outcome: ValueOutcome, make: str, text: str) -> Any:
+    from ..model.fields import InvalidValueError
     from ..project.kinds.registry import KINDS
 
     try:
         return KINDS[make].convert(text, {})
-    except InvalidError as error:
+    except InvalidValueError as error:
         raise CorruptError(f"the value of {outcome.name} does not match the field's type: it {error}") from None
 
 
-_MADE: Mapping[str, str] = {"int": "int", "float": "float", "bool": "bool"}
+_SCALAR_KINDS: Mapping[str, str] = {"int": "int", "float": "float", "bool": "bool"}
 
 
-def python_value(outcome: ValueOutcome, text: str) -> Any:
+def to_python_value(outcome: ValueOutcome, text: str) -> Any:
     """The value as its declaration's type has it in Python; it is valid already."""
-    from ..project.manifest.delivered import python_value as converted
+    from ..project.manifest.delivered import convert_to_python as converted
 
     return converted(outcome.declaration, text)
 
 
-def kind_of(outcome: ValueOutcome) -> str:
-    said = outcome.declaration.type
-    return said if isinstance(said, str) else str(next(iter(said)))
+def get_declared_kind(outcome: ValueOutcome) -> str:
+    declared_type = outcome.declaration.type
+    return declared_type if isinstance(declared_type, str) else str(next(iter(declared_type)))
 
 
 def _is_text(annotation: Any) -> bool:

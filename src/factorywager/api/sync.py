@@ -17,8 +17,8 @@ from .configuration import BoundBody
 if TYPE_CHECKING:
     from typing import Unpack
 
-    from ..sync.merging import Consent, EntryChange
-    from ..sync.syncs import Syncs
+    from ..sync.merging import EntryChange, SyncConsent
+    from ..sync.syncs import Syncer
     from .forms import Allowed
 
 T = TypeVar("T")
@@ -86,10 +86,10 @@ class SyncBody(BoundBody):
         if not isinstance(prefix, str):
             raise ArgumentTypeError("Expected 'prefix' to be a string")
         self._other = other
-        self._there = other._service or self._service
+        self._remote_service = other._service or self._service
         self._prefix = prefix
         self._owner = self._service if owner is None else read_name(owner)
-        if other is self._secrets and self._there == self._service:
+        if other is self._secrets and self._remote_service == self._service:
             raise ArgumentValueError("cannot sync a service with itself", hint="specify a different store or service")
 
     @verb
@@ -102,13 +102,13 @@ class SyncBody(BoundBody):
         Raises:
             StoreError: one of the stores could not be listed.
         """
-        consent = _consent(allowed)
+        consent = _build_consent(allowed)
 
-        def act(syncs: Syncs) -> Flow[SyncPlan]:
-            plan = yield from syncs.plan_to_keep(consent)
-            return _shown(plan.changes, plan.seal)
+        def act(syncs: Syncer) -> Flow[SyncPlan]:
+            plan = yield from syncs.plan_for_saving(consent)
+            return _build_plan(plan.changes, plan.seal)
 
-        return self._with(act)
+        return self._run(act)
 
     @verb
     def apply(self, *, seal: str | None = None, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
@@ -123,16 +123,16 @@ class SyncBody(BoundBody):
             ConflictError: something changed after the plan with that seal was made.
             StoreError: the sync was interrupted. The next call continues it.
         """
-        consent = _consent(allowed)
+        consent = _build_consent(allowed)
 
-        def act(syncs: Syncs) -> Flow[SyncPlan]:
+        def act(syncs: Syncer) -> Flow[SyncPlan]:
             outcome = yield from syncs.apply(consent, seal)
             if outcome.failure is not None:
                 raise outcome.failure
             done = {change.name for change in outcome.done}
-            return _shown(outcome.plan.changes, outcome.plan.seal, done, outcome.failed)
+            return _build_plan(outcome.plan.changes, outcome.plan.seal, done, outcome.failed)
 
-        return self._with(act)
+        return self._run(act)
 
     @verb
     def undo(self) -> Flow[dict[str, bool]]:
@@ -145,39 +145,39 @@ class SyncBody(BoundBody):
             NotFoundError: there is nothing to undo.
         """
 
-        def act(syncs: Syncs) -> Flow[dict[str, bool]]:
+        def act(syncs: Syncer) -> Flow[dict[str, bool]]:
             return {item.name: restored for item, restored in (yield from syncs.undo()).entries}
 
-        return self._with(act)
+        return self._run(act)
 
-    def _with(self, act: Callable[[Syncs], Flow[T]]) -> Flow[T]:
-        from ..sync.pairing import Pairing
+    def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
+        from ..sync.pairing import SyncRemote
         from ..sync.spellings import ProjectNames
-        from ..sync.syncs import Syncs
+        from ..sync.syncs import Syncer
 
         ours, theirs = self._secrets.operations, self._other.operations
-        pairing = Pairing("", self._owner, theirs.name, self._service, self._there, self._prefix)
+        remote = SyncRemote("", self._owner, theirs.name, self._service, self._remote_service, self._prefix)
         # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
         project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
-        syncs = Syncs(ours, theirs, pairing, int(time.time()), project)
+        syncs = Syncer(ours, theirs, remote, int(time.time()), project)
         try:
             return (yield from act(syncs))
         finally:
             syncs.close()
 
 
-def _consent(allowed: Allowed) -> Consent:
-    from ..sync.merging import Consent
+def _build_consent(allowed: Allowed) -> SyncConsent:
+    from ..sync.merging import SyncConsent
 
-    unknown = allowed.keys() - set(Consent._fields)
+    unknown = allowed.keys() - set(SyncConsent._fields)
     if unknown:
         raise ArgumentTypeError(f"unexpected keyword argument {min(unknown)!r}")
     if any(isinstance(names, str) for names in allowed.values()):
         raise ArgumentTypeError("Expected a list of names, not a single string")
-    return Consent(**allowed)
+    return SyncConsent(**allowed)
 
 
-def _shown(
+def _build_plan(
     changes: Sequence[EntryChange],
     seal: str,
     done: Collection[str] = (),

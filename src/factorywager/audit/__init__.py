@@ -5,7 +5,7 @@ may reject an operation, so rejections are recorded too. Without a log, the rest
 
 =============  ======================================================================================
 `recorder`     `AuditRecorder` records one operation; `cached_reads` counts cache hits
-`log`          `AuditLog` writes records, from any number of threads and processes
+`log`          `OpenedLog` writes records, from any number of threads and processes
 `writing`      `LogWriter` repairs and appends to the files while the log's lock is held
 `identity`     describes this process
 `switching`    turns the log on and off, and keeps its initial seed in a store
@@ -25,7 +25,7 @@ import os
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
-from ..chain.links import Context, Onward
+from ..chain.links import CallNext, OperationContext
 from ..errors import UnavailableError, UnrecordedError
 from ..flow import Flow
 from ..model.home import default_home
@@ -34,12 +34,12 @@ from ..stores import isolation
 
 if TYPE_CHECKING:
     from ..chain.cache import Cache
-    from .recorder import Recorder
+    from .recorder import AuditRecorder
 
-_LOOK_AGAIN: Final = 5.0  # seconds after which a program that runs already notices that the log has been turned on
+_RECHECK_SECONDS: Final = 5.0  # seconds after which a program that runs already notices that the log has been turned on
 
 
-class Audited:
+class AuditMiddleware:
     """The middleware that records operations in the audit log, if the log is on.
 
     Args:
@@ -53,29 +53,29 @@ class Audited:
     def __init__(self, cache: Cache | None, demanded: bool) -> None:
         self._cache = cache
         self.demanded = demanded
-        self._recorder: Recorder | None = None
-        self._until = 0.0
+        self._recorder: AuditRecorder | None = None
+        self._next_check = 0.0
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         now = monotonic()
-        if now >= self._until:
-            self._until = now + _LOOK_AGAIN
-            self._look()
+        if now >= self._next_check:
+            self._next_check = now + _RECHECK_SECONDS
+            self._refresh_recorder()
         if (self._recorder is None and not self.demanded) or isolation.active() is not None:
-            return onward()
+            return call_next()
         if self._recorder is None:
-            self._until = 0.0
+            self._next_check = 0.0
             raise UnrecordedError(
                 "an audit log is required, but audit logging is not enabled", hint="run `fw audit on`"
             )
-        return self._recorder.round(operation, context, onward)
+        return self._recorder.run_recorded(operation, context, call_next)
 
     def close(self) -> None:
         """Record the reads that were counted."""
         if self._recorder is not None:
             self._recorder.close()
 
-    def _look(self) -> None:
+    def _refresh_recorder(self) -> None:
         """Find out whether the user's log is on."""
         try:
             directory = f"{default_home()}{os.sep}audit"
@@ -83,10 +83,10 @@ class Audited:
         except (OSError, UnavailableError):
             self._recorder = None
             return
-        from .recorder import Recorder, log_in
+        from .recorder import AuditRecorder, get_active_log
 
-        log = log_in(directory)
+        log = get_active_log(directory)
         if log is None:
             self._recorder = None
         elif self._recorder is None or self._recorder.log is not log:
-            self._recorder = Recorder(log, self._cache, self.demanded)
+            self._recorder = AuditRecorder(log, self._cache, self.demanded)

@@ -17,24 +17,24 @@ from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.ref import AUDIT
 from ..stores.store import PLAIN
-from ..transports.keyctl import keyctl, updater
-from .format.record import RecordDraft, drafted
+from ..transports.keyctl import keyctl, make_key_updater
+from .format.record import RecordDraft, draft_record
 from .format.state import LogState
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
     from ..stores.store import Store, Terms
-    from .log import Log
+    from .log import AuditLog
 
 # A store's anchor costs some milliseconds (GNOME Keyring: 6), and follows a write that cost as much.
-_RECORDS: Final = 1_000
-_MICROSECONDS: Final = 300 * 1_000_000
+_INTERVAL_RECORDS: Final = 1_000
+_INTERVAL_MICROSECONDS: Final = 300 * 1_000_000
 
 
 # keyctl(2)
 _USER_KEYRING: Final = -4
 _SEARCH, _READ = 10, 11
-_LONGEST: Final = 128  # bytes of an anchor
+_MAX_SIZE: Final = 128  # bytes of an anchor
 
 
 class LogAnchor(NamedTuple):
@@ -51,17 +51,17 @@ class LogAnchor(NamedTuple):
     time: int
 
 
-def name(log: str) -> str:
+def anchor_name(log: str) -> str:
     """The entry of `ref.AUDIT` that holds a log's anchor."""
     return f"{log}.anchor"
 
 
-def encoded(number: int, code: bytes, time: int) -> bytes:
+def encode_anchor(number: int, code: bytes, time: int) -> bytes:
     """An anchor as bytes."""
     return b"%d %b %d" % (number, code, time)
 
 
-def decoded(text: str) -> LogAnchor | None:
+def decode_anchor(text: str) -> LogAnchor | None:
     """The anchor in a text; ``None`` if it is not one."""
     parts = text.split()
     if len(parts) != 3 or not (parts[0].isdigit() and parts[2].isdigit() and parts[1].isascii()):
@@ -69,37 +69,37 @@ def decoded(text: str) -> LogAnchor | None:
     return LogAnchor(int(parts[0]), parts[1].encode(), int(parts[2]))
 
 
-def of_store(operations: ChainedOperations, log: str) -> Flow[LogAnchor | None]:
+def read_from_store(operations: BaseOperations, log: str) -> Flow[LogAnchor | None]:
     """The anchor in the store that has the log's seed.
 
     Raises:
         StoreError: it cannot be read.
     """
-    secret = yield from operations.get(Ref(AUDIT, name(log)))
-    return None if secret is None else decoded(secret.reveal())
+    secret = yield from operations.get(Ref(AUDIT, anchor_name(log)))
+    return None if secret is None else decode_anchor(secret.reveal())
 
 
-def kernel(log: str) -> Callable[[bytes], None]:
-    """A function that gives the kernel an anchor of a log to remember, as `encoded`.
+def make_kernel_writer(log: str) -> Callable[[bytes], None]:
+    """A function that gives the kernel an anchor of a log to remember, as `encode_anchor`.
 
     It does nothing where the kernel has no keyrings, as in many containers.
     """
-    return updater(_key(log), _USER_KEYRING)
+    return make_key_updater(_key(log), _USER_KEYRING)
 
 
-def of_kernel(log: str) -> LogAnchor | None:
+def read_from_kernel(log: str) -> LogAnchor | None:
     """The anchor that the kernel remembers of a log."""
     serial = keyctl(_SEARCH, _USER_KEYRING, b"user", _key(log), 0)
-    payload = ctypes.create_string_buffer(_LONGEST)
-    size = keyctl(_READ, serial, payload, _LONGEST) if serial >= 0 else -1
-    return decoded(payload.raw[:size].decode(errors="replace")) if 0 < size <= _LONGEST else None
+    payload = ctypes.create_string_buffer(_MAX_SIZE)
+    size = keyctl(_READ, serial, payload, _MAX_SIZE) if serial >= 0 else -1
+    return decode_anchor(payload.raw[:size].decode(errors="replace")) if 0 < size <= _MAX_SIZE else None
 
 
 def _key(log: str) -> bytes:
     return f"factorywager:audit:{log}".encode()
 
 
-def replaced(directory: str, state: LogState, by: str, anchor: LogAnchor | None) -> list[RecordDraft]:
+def draft_mismatch_record(directory: str, state: LogState, by: str, anchor: LogAnchor | None) -> list[RecordDraft]:
     """Return a ``replaced`` record if the log does not match the anchor that ``by`` is about to overwrite.
 
     An old copy of the log may have grown past the anchor, so the MAC is compared as well as the number.
@@ -108,32 +108,36 @@ def replaced(directory: str, state: LogState, by: str, anchor: LogAnchor | None)
     if anchor is None or not anchor.number:
         return []
     if anchor.number <= number:
-        from .segments import code_of
+        from .segments import find_record_mac
 
-        code = state.before if anchor.number == number else code_of(directory, anchor.number - 1)
+        code = state.before if anchor.number == number else find_record_mac(directory, anchor.number - 1)
         if code in (None, anchor.code):  # a record that was pruned has no code any more
             return []
-    return [drafted("replaced", {"by": by, "records": anchor.number})]
+    return [draft_record("replaced", {"by": by, "records": anchor.number})]
 
 
 def is_due(state: LogState) -> bool:
     """Whether the store should remember the log again."""
     behind = state.step.number - state.anchored
-    return behind >= _RECORDS or (behind > 0 and time_ns() // 1000 - state.anchored_at >= _MICROSECONDS)
+    return behind >= _INTERVAL_RECORDS or (
+        behind > 0 and time_ns() // 1000 - state.anchored_at >= _INTERVAL_MICROSECONDS
+    )
 
 
-def in_store(log: Log, store: Store, terms: Terms) -> Flow[bool]:
+def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
     """Store an anchor of the log's end; returns whether that worked."""
     try:
-        state = yield from log.anchored()
+        state = yield from log.mark_anchored()
         if state is None:
             return False
-        ref = Ref(AUDIT, name(state.log))
+        ref = Ref(AUDIT, anchor_name(state.log))
         earlier = yield from store.get(ref, terms)
-        drafts = replaced(log.directory, state, state.store, None if earlier is None else decoded(earlier.reveal()))
+        drafts = draft_mismatch_record(
+            log.directory, state, state.store, None if earlier is None else decode_anchor(earlier.reveal())
+        )
         if drafts:
             state = (yield from log.write(drafts)) or state
-        anchor = encoded(state.step.number, state.before, state.anchored_at)
+        anchor = encode_anchor(state.step.number, state.before, state.anchored_at)
         yield from store.set(ref, Secret(anchor), terms, PLAIN)
     except StoreError:  # the next write tries again, when it is due
         return False

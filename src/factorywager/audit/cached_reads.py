@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Final
 
 from ..flow import forks
 from ..model import Ref
-from .format.record import RecordDraft, drafted
+from .format.record import RecordDraft, draft_record
 
 if TYPE_CHECKING:
     from ..chain.cache import Cache
-    from .log import Log
+    from .log import AuditLog
 
 _SECONDS: Final = 60.0
 
@@ -29,7 +29,7 @@ class CachedReads:
         store: the name of the cache's store.
     """
 
-    def __init__(self, log: Log, cache: Cache, store: str) -> None:
+    def __init__(self, log: AuditLog, cache: Cache, store: str) -> None:
         self._log = log
         self._cache = cache
         self._store = store
@@ -42,7 +42,7 @@ class CachedReads:
         self._timer = None  # its thread is the parent's
         self._counts.clear()
 
-    def go_on(self) -> None:
+    def schedule(self) -> None:
         """Record the next counts in a minute."""
         if self._timer is None:
             self._timer = threading.Timer(_SECONDS, _record, (weakref.ref(self),))
@@ -59,7 +59,7 @@ class CachedReads:
         if self._counts and self._log.write_soon([self._draft()]):
             self._counts.clear()
         if self._counts or not self._cache.empty:
-            self.go_on()
+            self.schedule()
 
     def close(self) -> None:
         """Record, and stop."""
@@ -73,7 +73,7 @@ class CachedReads:
 
     def _draft(self) -> RecordDraft:
         members = {"who": self._log.who, "store": self._store, "reads": self._counts.total()}
-        return drafted("cached", members, {"reads": [[*ref, count] for ref, count in self._counts.items()]})
+        return draft_record("cached", members, {"reads": [[*ref, count] for ref, count in self._counts.items()]})
 
 
 def _record(reference: weakref.ref[CachedReads]) -> None:

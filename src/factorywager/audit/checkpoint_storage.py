@@ -10,24 +10,24 @@ from ..errors import ArgumentValueError, ConflictError, NotFoundError, PlatformE
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
 from ..model.ref import AUDIT
-from ..stores.openbao.paths import ref_of
+from ..stores.openbao.paths import decode_ref
 from ..transports.git import git
-from ..transports.http import Client, Http, Reply
-from ..transports.processes import Finished, Run
+from ..transports.http import HttpClient, HttpRequest, HttpResponse
+from ..transports.processes import ProcessResult, RunProcess
 from .format import stamp
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
 
 REF: Final = "refs/factorywager/audit"
 
 _FILE: Final = "checkpoint"
-_NOTHING: Final = "0" * 40  # update-ref(1): the reference must not exist
+_NULL_COMMIT: Final = "0" * 40  # update-ref(1): the reference must not exist
 _AUTHOR: Final = ("-c", "user.name=factorywager", "-c", "user.email=audit@localhost")
-_PATIENCE: Final = 30.0  # seconds for git, or for the authority
+_TIMEOUT: Final = 30.0  # seconds for git, or for the authority
 
 
-def in_git(directory: str, note: str) -> Flow[str]:
+def commit_to_git(directory: str, note: str) -> Flow[str]:
     """Commit a checkpoint under `REF`, below the one before it; files, index and branches stay as they are.
 
     Returns:
@@ -43,13 +43,13 @@ def in_git(directory: str, note: str) -> Flow[str]:
     parents = ["-p", before] if before else []
     size = note.split("\n")[1]
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
-    moved = yield from _run(directory, "update-ref", REF, commit, before or _NOTHING)
+    moved = yield from _run(directory, "update-ref", REF, commit, before or _NULL_COMMIT)
     if moved.status:
         raise ConflictError(f"{directory}: cannot update {REF}: {moved.complaint}", hint="try again")
     return commit
 
 
-def in_openbao(server: ChainedOperations, keeper: ChainedOperations, path: str, note: str) -> Flow[None]:
+def save_to_openbao(server: BaseOperations, keeper: BaseOperations, path: str, note: str) -> Flow[None]:
     """Make a checkpoint the latest version of an entry of OpenBao, which keeps those before it.
 
     Args:
@@ -61,7 +61,7 @@ def in_openbao(server: ChainedOperations, keeper: ChainedOperations, path: str, 
         ConflictError: the entry holds something else.
         StoreError: the server, or the store, does not take it.
     """
-    ref = ref_of(path)
+    ref = decode_ref(path)
     if ref is None:
         raise ArgumentValueError(f"invalid OpenBao path: {path}")
     origin = note.partition("\n")[0]
@@ -74,20 +74,20 @@ def in_openbao(server: ChainedOperations, keeper: ChainedOperations, path: str, 
             hint="choose a different path",
         )
     yield from server.set(ref, Secret(note))
-    yield from keeper.internally("the audit log").set(_path_at(origin.rpartition("/")[2]), Secret(path))
+    yield from keeper.internally("the audit log").set(_openbao_path_ref(origin.rpartition("/")[2]), Secret(path))
 
 
-def path_in_openbao(keeper: ChainedOperations, log: str) -> Flow[str | None]:
+def find_openbao_path(keeper: BaseOperations, log: str) -> Flow[str | None]:
     """The path of a log's checkpoints in OpenBao; ``None`` if it has none.
 
     Raises:
         StoreError: the store that has the log's key cannot be read.
     """
-    found = yield from keeper.get(_path_at(log))
+    found = yield from keeper.get(_openbao_path_ref(log))
     return None if found is None else found.reveal()
 
 
-def of_openbao(server: ChainedOperations, path: str) -> Flow[list[str]]:
+def read_from_openbao(server: BaseOperations, path: str) -> Flow[list[str]]:
     """Every checkpoint that OpenBao still has at a path, the oldest first: a program that changed the log may have
     written the latest.
 
@@ -95,8 +95,8 @@ def of_openbao(server: ChainedOperations, path: str) -> Flow[list[str]]:
         NotFoundError: there is none any more.
         StoreError: the server does not give them.
     """
-    ref = ref_of(path)
-    assert ref is not None  # `in_openbao` has used it
+    ref = decode_ref(path)
+    assert ref is not None  # `save_to_openbao` has used it
     notes = []
     for version in (yield from server.versions(ref)):
         note = yield from server.get_version(ref, version.number)
@@ -107,11 +107,11 @@ def of_openbao(server: ChainedOperations, path: str) -> Flow[list[str]]:
     return notes
 
 
-def _path_at(log: str) -> Ref:
+def _openbao_path_ref(log: str) -> Ref:
     return Ref(AUDIT, f"{log}.openbao")
 
 
-def stamped(url: str, data: bytes) -> Flow[bytes]:
+def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
     """The answer of a time-stamping authority (RFC 3161), which proves that the data existed at a certain time.
 
     Raises:
@@ -121,7 +121,9 @@ def stamped(url: str, data: bytes) -> Flow[bytes]:
     digest, nonce = sha256(data).digest(), os.urandom(stamp.NONCE_BYTES)
     headers = {"Content-Type": "application/timestamp-query"}  # RFC 3161, section 3.4
     request = stamp.request(digest, nonce)
-    reply: Reply = yield Http(Client(), "POST", url, Deadline(_PATIENCE), headers=headers, body=request)
+    reply: HttpResponse = yield HttpRequest(
+        HttpClient(), "POST", url, Deadline(_TIMEOUT), headers=headers, body=request
+    )
     answer = bytes(reply.body)
     if reply.status != 200 or not stamp.is_granted(answer, digest, nonce):
         raise PlatformError(f"{url} did not return a valid timestamp", native=reply.status)
@@ -137,7 +139,7 @@ def _git(directory: str, *words: str, given: bytes | None = None) -> Flow[str]:
     return finished.output.decode().strip()
 
 
-def _run(directory: str, *words: str, given: bytes | None = None) -> Flow[Finished]:
+def _run(directory: str, *words: str, given: bytes | None = None) -> Flow[ProcessResult]:
     command = git(*words)._replace(directory=directory)
-    finished: Finished = yield Run(command, Deadline(_PATIENCE), given=given)
+    finished: ProcessResult = yield RunProcess(command, Deadline(_TIMEOUT), given=given)
     return finished

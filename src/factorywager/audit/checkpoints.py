@@ -11,21 +11,21 @@ from typing import TYPE_CHECKING, Final
 from ..errors import AuthenticationError, CorruptError, NotFoundError
 from ..flow import Deadline, Flow
 from ..ledger import signing
-from ..transports.files.reading import FileKind, named, reading_named
+from ..transports.files.reading import FileKind, describe_path, read_user_file_flow
 from .format import note
-from .format.note import Checkpoint, Signed
+from .format.note import Checkpoint, SignedCheckpoint
 from .format.tree import MerkleTree
 from .writing import STORE
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
-    from ..ledger.signing import PublicKey
+    from ..chain import BaseOperations
+    from ..ledger.signing import VerifyingKey
 
 _FILE: Final = FileKind("a checkpoint", 1 << 16)
-_PATIENCE: Final = 60.0  # seconds, if it is a pipe
+_READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 
-def make(operations: ChainedOperations, log: str, tree: MerkleTree) -> Flow[str]:
+def make(operations: BaseOperations, log: str, tree: MerkleTree) -> Flow[str]:
     """A checkpoint of a log whose records have this tree, signed with the key that also signs reports of ``prove``.
 
     Raises:
@@ -35,23 +35,23 @@ def make(operations: ChainedOperations, log: str, tree: MerkleTree) -> Flow[str]
     text = Checkpoint(name, tree.size, tree.root).text
     signer = yield from signing.obtain(operations)
     try:
-        return note.signed(text, name, signer.public.raw, bytes.fromhex(signer.sign(text.encode())))
+        return note.format_signed_note(text, name, signer.public.raw, bytes.fromhex(signer.sign(text.encode())))
     finally:
         signer.wipe()
 
 
-def read(path: str) -> Flow[Signed]:
+def read(path: str) -> Flow[SignedCheckpoint]:
     """The checkpoint in a file; ``-`` is standard input.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError, TooLongError, DeadlineError: the file cannot be read.
         CorruptError: it is something else.
     """
-    raw = (yield from reading_named(path, _FILE, Deadline(_PATIENCE))).raw
-    return understood(raw.decode(errors="replace"), named(path))
+    raw = (yield from read_user_file_flow(path, _FILE, Deadline(_READ_TIMEOUT))).raw
+    return parse_checkpoint(raw.decode(errors="replace"), describe_path(path))
 
 
-def understood(text: str, where: str) -> Signed:
+def parse_checkpoint(text: str, where: str) -> SignedCheckpoint:
     """The checkpoint in a text.
 
     Raises:
@@ -63,7 +63,7 @@ def understood(text: str, where: str) -> Signed:
         raise CorruptError(f"{where}: not an audit log checkpoint") from None
 
 
-def compare(signed: Signed, key: PublicKey, log: str, tree: MerkleTree) -> None:
+def compare(signed: SignedCheckpoint, key: VerifyingKey, log: str, tree: MerkleTree) -> None:
     """Check that a log has the records of a checkpoint.
 
     Args:

@@ -14,16 +14,16 @@ from typing import Final, NamedTuple
 
 from ..errors import StoreError
 from ..transports.files.private import read_private
-from ..transports.files.writing import write_over
-from .format.checking import CheckedSegment, RecordPlace, SegmentLines, check
-from .format.ratchet import at
+from ..transports.files.writing import write_atomically
+from .format.checking import CheckedSegment, RecordPosition, SegmentLines, check_segment
+from .format.ratchet import advance_to
 from .writing import FAILURES
 
-_LARGEST: Final = 1 << 20  # bytes; a segment has some 200, and stands for 16 MiB
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes; a segment has some 200, and stands for 16 MiB
 _NAME: Final = "checked"
 
 
-class WholeSegment(NamedTuple):
+class IntactSegment(NamedTuple):
     """A segment, or a prefix of one, that has all its records and none that need reporting.
 
     Attributes:
@@ -42,12 +42,12 @@ class WholeSegment(NamedTuple):
     end: int
     last: str
 
-    def begins(self, place: RecordPlace) -> bool:
+    def begins_at(self, place: RecordPosition) -> bool:
         """Whether it begins there."""
         return (self.first, self.before.encode()) == (place.step.number, place.before)
 
 
-class Checks:
+class VerifiedSegments:
     """The cache of segments that earlier checks found intact.
 
     Args:
@@ -58,14 +58,14 @@ class Checks:
         self._path = f"{directory}{os.sep}{_NAME}"
         self._key = blake2b(b"checked segments", key=seed, digest_size=32).digest()
         self._known = self._read()
-        self._found: dict[str, WholeSegment] = {}
+        self._found: dict[str, IntactSegment] = {}
 
     def check(
         self,
         name: str,
         data: bytes,
         unpack: Callable[[bytes], bytes] | None,
-        place: RecordPlace,
+        place: RecordPosition,
         limit: Callable[[], int],
     ) -> CheckedSegment:
         """Check a segment, and remember it if it is whole.
@@ -74,39 +74,43 @@ class Checks:
             data: the bytes of its file.
             unpack: decompresses them; ``None`` if they are not compressed.
             place: where the segment before it ends.
-            limit: see `checking.check`.
+            limit: see `checking.check_segment`.
         """
 
-        def anew() -> CheckedSegment:
-            return check(_lines(data, unpack), place, limit())
+        def check_all() -> CheckedSegment:
+            return check_segment(_lines(data, unpack), place, limit())
 
         whole, known = self._known.get(name), None
-        if whole is None or not _is_of(whole, data, place):
-            checked = anew()
+        if whole is None or not _is_unchanged(whole, data, place):
+            checked = check_all()
         else:
             known = SegmentLines(lambda: _lines(data[: whole.size], unpack), whole.end - whole.first)
-            checked = check(data[whole.size :], RecordPlace(at(place.step, whole.end), whole.last.encode()), limit())
+            checked = check_segment(
+                data[whole.size :], RecordPosition(advance_to(place.step, whole.end), whole.last.encode()), limit()
+            )
             if checked.damages or checked.notable:  # whose places are counted from the segment's beginning
-                checked = anew()
+                checked = check_all()
             else:
                 checked = checked._replace(whole=[*known, *checked.whole] if checked.whole else known)
         if not checked.damages and not checked.notable:
             same = whole is not None and checked.whole is known
-            self._found[name] = whole if whole is not None and same else whole_of(data, place, checked.place)
+            self._found[name] = whole if whole is not None and same else summarize_intact(data, place, checked.place)
         return checked
 
     def knows(self, name: str) -> bool:
         """Whether a segment was whole before."""
         return name in self._known
 
-    def take(self, name: str, whole: WholeSegment, place: RecordPlace, read: Callable[[], bytes]) -> CheckedSegment:
-        """Remember a segment that another process has just found whole; returns what `check` would.
+    def add_verified(
+        self, name: str, whole: IntactSegment, place: RecordPosition, read: Callable[[], bytes]
+    ) -> CheckedSegment:
+        """Remember a segment that another process has just found whole; returns what `check_segment` would.
 
         Args:
             read: returns its lines.
         """
         self._found[name] = whole
-        end = RecordPlace(at(place.step, whole.end), whole.last.encode())
+        end = RecordPosition(advance_to(place.step, whole.end), whole.last.encode())
         return CheckedSegment(end, SegmentLines(read, whole.end - whole.first), [], {})
 
     def save(self) -> None:
@@ -115,43 +119,43 @@ class Checks:
             return
         text = json.dumps(self._found).encode()
         try:
-            write_over(self._path, self._code(text) + text, 0o600, FAILURES)
+            write_atomically(self._path, self._compute_mac(text) + text, 0o600, FAILURES)
         except StoreError:  # the next check takes longer
             return
 
-    def _read(self) -> Mapping[str, WholeSegment]:
-        block = bytearray(_LARGEST)
+    def _read(self) -> Mapping[str, IntactSegment]:
+        block = bytearray(_MAX_FILE_SIZE)
         try:
             found = read_private(self._path, memoryview(block), FAILURES)
         except StoreError:
             return {}
         raw = b"" if found is None else bytes(block[: found.st_size])
         code, text = raw[:64], raw[64:]
-        if not text or code != self._code(text):
+        if not text or code != self._compute_mac(text):
             return {}
         try:
-            return {name: WholeSegment(*each) for name, each in json.loads(text).items()}
+            return {name: IntactSegment(*each) for name, each in json.loads(text).items()}
         except (ValueError, TypeError, AttributeError):  # another version's
             return {}
 
-    def _code(self, text: bytes) -> bytes:
+    def _compute_mac(self, text: bytes) -> bytes:
         return blake2b(text, key=self._key, digest_size=32).hexdigest().encode()
 
 
-def whole_of(data: bytes, place: RecordPlace, end: RecordPlace) -> WholeSegment:
+def summarize_intact(data: bytes, place: RecordPosition, end: RecordPosition) -> IntactSegment:
     """The summary of a segment that is whole from one place to another."""
     first, last = place.step.number, end.step.number
-    return WholeSegment(len(data), _sum(data), first, place.before.decode(), last, end.before.decode())
+    return IntactSegment(len(data), _hash(data), first, place.before.decode(), last, end.before.decode())
 
 
-def _is_of(whole: WholeSegment, data: bytes, place: RecordPlace) -> bool:
+def _is_unchanged(whole: IntactSegment, data: bytes, place: RecordPosition) -> bool:
     """Whether a segment that begins at this place still begins with the bytes that were found whole."""
-    return whole.begins(place) and whole.size <= len(data) and whole.sum == _sum(data[: whole.size])
+    return whole.begins_at(place) and whole.size <= len(data) and whole.sum == _hash(data[: whole.size])
 
 
 def _lines(data: bytes, unpack: Callable[[bytes], bytes] | None) -> bytes:
     return data if unpack is None else unpack(data)
 
 
-def _sum(data: bytes) -> str:
+def _hash(data: bytes) -> str:
     return sha256(data).hexdigest()  # where the processor has instructions for it, three times as fast as BLAKE2b

@@ -1,4 +1,4 @@
-"""`identity`: describe this process for the audit log, whose segments contain it once for each process.
+"""`describe_process`: describe this process for the audit log, whose segments contain it once for each process.
 
 Nothing of it is proved: a process can change its own name and environment.  The arguments of a command are left out,
 because they may hold secrets.
@@ -11,12 +11,12 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from ..stores.surroundings import here
-from ..transports.files.reading import read_found
+from ..stores.surroundings import detect_host_environments
+from ..transports.files.reading import read_regular_file
 
-_MOST_PARENTS: Final = 8
-_LONGEST: Final = 4096  # bytes of a file of /proc
-_NOBODY: Final = 2**32 - 1  # proc(5): the login user of a process that no login has started
+_MAX_PARENTS: Final = 8
+_MAX_READ: Final = 4096  # bytes of a file of /proc
+_UNSET_LOGIN_UID: Final = 2**32 - 1  # proc(5): the login user of a process that no login has started
 
 # Which run of which CI system this is, in the variables that GitHub, GitLab and Jenkins document.
 _CI: Final = ("GITHUB_REPOSITORY", "GITHUB_RUN_ID", "GITHUB_ACTOR", "CI_PROJECT_PATH", "CI_JOB_ID", "BUILD_TAG")
@@ -31,7 +31,7 @@ class _Process(NamedTuple):
     started: int
 
 
-def identity(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
+def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
     """The known facts about this process; unknown ones are left out."""
     me = os.getpid()
     process = _process(me)
@@ -45,7 +45,7 @@ def identity(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
         "login": _login(),
         "terminal": _terminal(),
         "ssh": environment.get("SSH_CONNECTION", "").partition(" ")[0],
-        "in": [place.name for place in here()],
+        "in": [place.name for place in detect_host_environments()],
         "ci": {name: environment[name] for name in _CI if environment.get(name)},
     }
     return {name: value for name, value in found.items() if value not in (None, "", [], {})}
@@ -54,7 +54,7 @@ def identity(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
 def _parents(process: _Process | None) -> list[str]:
     """The names of the programs above this one, up to the one that leads the session."""
     names: list[str] = []
-    while process is not None and process.parent > 0 and len(names) < _MOST_PARENTS:
+    while process is not None and process.parent > 0 and len(names) < _MAX_PARENTS:
         leader = process.session
         number = process.parent
         process = _process(number)
@@ -75,7 +75,7 @@ def _process(number: int) -> _Process | None:
 def _login() -> int | None:
     """The user who logged in, who stays the same through su and sudo."""
     text = _text("/proc/self/loginuid")
-    return int(text) if text.isdigit() and int(text) != _NOBODY else None
+    return int(text) if text.isdigit() and int(text) != _UNSET_LOGIN_UID else None
 
 
 def _terminal() -> str | None:
@@ -91,6 +91,6 @@ def _terminal() -> str | None:
 
 def _text(path: str) -> str:
     try:
-        return read_found(path, _LONGEST).decode(errors="replace").strip()
+        return read_regular_file(path, _MAX_READ).decode(errors="replace").strip()
     except OSError:
         return ""

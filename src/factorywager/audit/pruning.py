@@ -9,19 +9,19 @@ from typing import Final, NamedTuple
 
 from ..flow import Flow
 from ..transports.files.private import remove
-from ..transports.files.writing import write_over
-from .format.record import drafted, read, time_of
+from ..transports.files.writing import write_atomically
+from .format.record import decode_record, draft_record, peek_time
 from .format.tree import MerkleTree
-from .log import Log
-from .segments import PACKED, Segment, segments
+from .log import AuditLog
+from .segments import COMPRESSED_SUFFIX, Segment, list_segments
 from .summary_files import remove_orphans
-from .walking import walk
+from .walking import check_segments
 from .writing import FAILURES
 
 _LEVEL: Final = 6  # of zlib; codes and encrypted names leave it half of the bytes at best
 
 
-class Old(NamedTuple):
+class PrunableSegments(NamedTuple):
     """Segments that can be removed.
 
     Attributes:
@@ -33,7 +33,7 @@ class Old(NamedTuple):
     tree: MerkleTree
 
 
-def find(directory: str, seed: bytes, before: float) -> Old:
+def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegments:
     """The segments whose records are all older than ``before``; never the one that is being written.
 
     Args:
@@ -44,45 +44,45 @@ def find(directory: str, seed: bytes, before: float) -> Old:
         StoreError: the log cannot be read.
     """
     old: list[Segment] = []
-    tree = pruned_tree(directory)
-    written = segments(directory)[-1:]
+    tree = read_pruned_tree(directory)
+    written = list_segments(directory)[-1:]
     now = time() * 1e6
-    for segment, checked in walk(directory, seed):
+    for segment, checked in check_segments(directory, seed):
         if checked.place.step.number > tree.size:  # else one that was killed has left it
-            times = [time_of(line) for line in checked.whole]
+            times = [peek_time(line) for line in checked.whole]
             # a clock that was wrong for a while does not decide about the other records
             is_old = any(each < before * 1e6 for each in times)
             if segment in written or not is_old or any(before * 1e6 <= each <= now for each in times):
                 break
             tree.add(checked.whole)
         old.append(segment)
-    return Old(old, tree)
+    return PrunableSegments(old, tree)
 
 
-def prune(directory: str, old: Old) -> Flow[None]:
+def prune(directory: str, old: PrunableSegments) -> Flow[None]:
     """Remove segments, after writing a record of it, even if the log is off: a check expects the rest to begin where
     that record ends.
 
     Raises:
         StoreError: the record cannot be written, and nothing is removed; or a file cannot be: the next call does it.
     """
-    log = Log(directory)
-    writer = yield from log.hold()
+    log = AuditLog(directory)
+    writer = yield from log.acquire()
     try:
         state = writer.state()
         assert state is not None  # it has segments
         peaks = [peak.hex() for peak in old.tree.peaks]
-        log.append(writer, state, [drafted("pruned", {"who": log.who, "to": old.tree.size, "peaks": peaks})])
+        log.append(writer, state, [draft_record("pruned", {"who": log.who, "to": old.tree.size, "peaks": peaks})])
     finally:
         log.release()
         log.close()
     for segment in old.segments:
         remove(segment.path, FAILURES)
-        remove(segment.path + PACKED, FAILURES)  # of one that was killed while it compressed
-    remove_orphans(directory, segments(directory))
+        remove(segment.path + COMPRESSED_SUFFIX, FAILURES)  # of one that was killed while it compressed
+    remove_orphans(directory, list_segments(directory))
 
 
-def pack(directory: str, *, rehearsing: bool = False) -> list[str]:
+def compress_segments(directory: str, *, dry_run: bool = False) -> list[str]:
     """Compress the finished segments; returns their names.
 
     Raises:
@@ -90,23 +90,25 @@ def pack(directory: str, *, rehearsing: bool = False) -> list[str]:
     """
     import gzip
 
-    old = [segment for segment in segments(directory)[:-1] if not segment.is_packed]
-    for segment in () if rehearsing else old:
-        write_over(segment.path + PACKED, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FAILURES)
+    old = [segment for segment in list_segments(directory)[:-1] if not segment.is_compressed]
+    for segment in () if dry_run else old:
+        write_atomically(
+            segment.path + COMPRESSED_SUFFIX, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FAILURES
+        )
         remove(segment.path, FAILURES)
     return [segment.name for segment in old]
 
 
-def tree_of(directory: str, seed: bytes, size: int | None = None) -> MerkleTree:
+def build_tree(directory: str, seed: bytes, size: int | None = None) -> MerkleTree:
     """The tree of the log's records, or of its first ``size`` ones.
 
     Raises:
         StoreError: the log cannot be read.
     """
-    return trees_of(directory, seed, [sys.maxsize if size is None else size])[0]
+    return build_trees(directory, seed, [sys.maxsize if size is None else size])[0]
 
 
-def trees_of(directory: str, seed: bytes, sizes: Sequence[int]) -> list[MerkleTree]:
+def build_trees(directory: str, seed: bytes, sizes: Sequence[int]) -> list[MerkleTree]:
     """The trees of the log's first records, for each of several sizes.
 
     In place of a tree that the log does not have, it is that of all its records, or of all that were pruned.
@@ -114,27 +116,27 @@ def trees_of(directory: str, seed: bytes, sizes: Sequence[int]) -> list[MerkleTr
     Raises:
         StoreError: the log cannot be read.
     """
-    tree = pruned_tree(directory)
+    tree = read_pruned_tree(directory)
     pruned = tree.copy()
-    made = {size: pruned for size in sizes if size <= pruned.size}
-    for _, checked in walk(directory, seed):
+    trees = {size: pruned for size in sizes if size <= pruned.size}
+    for _, checked in check_segments(directory, seed):
         if checked.place.step.number <= pruned.size:
             continue
         first, lines = tree.size, checked.whole
         for size in sorted(size for size in {*sizes} if first < size <= first + len(lines)):
             tree.add(lines[tree.size - first : size - first])
-            made[size] = tree.copy()
+            trees[size] = tree.copy()
         tree.add(lines[tree.size - first :])
-    return [made.get(size, tree) for size in sizes]
+    return [trees.get(size, tree) for size in sizes]
 
 
-def pruned_tree(directory: str) -> MerkleTree:
+def read_pruned_tree(directory: str) -> MerkleTree:
     """The tree of the pruned records, from the latest record of a removal."""
-    for segment in reversed(segments(directory)):
+    for segment in reversed(list_segments(directory)):
         data = segment.data()
         at = data.rfind(b',"op":"pruned",')
         if at >= 0:
-            record = read(data[data.rfind(b"\n", 0, at) + 1 : data.find(b"\n", at)], None)
+            record = decode_record(data[data.rfind(b"\n", 0, at) + 1 : data.find(b"\n", at)], None)
             if record is not None:
                 return MerkleTree(record.members["to"], [bytes.fromhex(peak) for peak in record.members["peaks"]])
     return MerkleTree()

@@ -8,16 +8,16 @@ from itertools import takewhile
 from time import time
 from typing import Any, Final, NamedTuple
 
-from .format.checking import RecordPlace
+from .format.checking import RecordPosition
 from .format.event import AuditEvent
-from .format.ratchet import RatchetStep, RecordKeys, first
-from .format.record import CODE, NO_CODE, Record, number_of, read, time_of, whole
-from .segments import beginning, segments
+from .format.ratchet import RatchetStep, RecordKeys, first_step
+from .format.record import CODE, NO_CODE, LogRecord, decode_record, peek_number, peek_time, verify_lines
+from .segments import find_segment_start, list_segments
 
-HELPING: Final = frozenset({"head", "who"})  # operations of records that only help to read the others
+METADATA_OPS: Final = frozenset({"head", "who"})  # operations of records that only help to read the others
 
-_MOST: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000
-_NEVER: Final = 2**63 - 1  # stands for any later time that a line claims
+_MAX_SEGMENT_RECORDS: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000
+_MAX_TIME: Final = 2**63 - 1  # stands for any later time that a line claims
 
 
 class AuditEntry(NamedTuple):
@@ -28,7 +28,7 @@ class AuditEntry(NamedTuple):
         trusted: whether the record is as it was written.
     """
 
-    record: Record
+    record: LogRecord
     who: Mapping[str, Any]
     trusted: bool
 
@@ -44,7 +44,7 @@ class LogReader:
 
     def __init__(self, directory: str, seed: bytes) -> None:
         self._directory = directory
-        self._first = first(seed)
+        self._first = first_step(seed)
 
     def latest(self, since: float = 0) -> Iterator[AuditEntry]:
         """Every record, the latest first.
@@ -55,7 +55,7 @@ class LogReader:
         Raises:
             StoreError: the log cannot be read.
         """
-        parts = segments(self._directory)
+        parts = list_segments(self._directory)
         times = (read_times(part.data().split(b"\n")) for part in parts)
         first, line = find_window(times, since) if since else (0, 0)
         for at in range(len(parts) - 1, first - 1, -1):
@@ -67,13 +67,13 @@ class LogReader:
         Raises:
             StoreError: the log cannot be read.
         """
-        for segment in segments(self._directory):
+        for segment in list_segments(self._directory):
             data = segment.data()
             last = data.rfind(b"\n", 0, -1) + 1
-            if (number_of(data[last:]) or 0) >= number:
+            if (peek_number(data[last:]) or 0) >= number:
                 yield from (entry for entry in reversed([*self._read(data)]) if entry.record.number >= number)
 
-    def new(self, number: int) -> list[AuditEntry]:
+    def read_tail(self, number: int) -> list[AuditEntry]:
         """The records from this number on, in order; found from the end, which suits repeated calls.
 
         Raises:
@@ -84,14 +84,14 @@ class LogReader:
     def _read(self, data: bytes, start: int = 0) -> Iterator[AuditEntry]:
         """The records of one segment from this line on, the latest first."""
         lines = data.split(b"\n")
-        begins = beginning(data, self._first) or RecordPlace(self._first, NO_CODE)
+        begins = find_segment_start(data, self._first) or RecordPosition(self._first, NO_CODE)
         keys, processes = LineKeys(begins.step), read_processes(lines)
         for at in range(len(lines) - 1, start - 1, -1):
             line, step = lines[at], keys.find_step(lines[at])
-            record = read(line, step)
+            record = decode_record(line, step)
             if record is not None:
                 before = lines[at - 1][CODE] if at else begins.before
-                trusted = step is not None and whole([line], 0, step, before)[0] == 1
+                trusted = step is not None and verify_lines([line], 0, step, before)[0] == 1
                 yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
 
 
@@ -104,11 +104,11 @@ class LineKeys:
 
     def __init__(self, step: RatchetStep) -> None:
         self._keys = RecordKeys(step)
-        self._numbers = range(step.number, step.number + _MOST)
+        self._numbers = range(step.number, step.number + _MAX_SEGMENT_RECORDS)
 
     def find_step(self, line: bytes) -> RatchetStep | None:
         """The keys of the number that a line claims; ``None`` if the segment cannot have that number."""
-        number = number_of(line)
+        number = peek_number(line)
         return self._keys.at(number) if number is not None and number in self._numbers else None
 
 
@@ -117,27 +117,27 @@ def read_processes(lines: Iterable[bytes]) -> dict[str, Mapping[str, Any]]:
     return {
         str(record.members.get("who")): record.members
         for line in lines
-        if b',"op":"who",' in line and (record := read(line, None)) is not None
+        if b',"op":"who",' in line and (record := decode_record(line, None)) is not None
     }
 
 
 def read_times(lines: Iterable[bytes]) -> array[int]:
-    """The time that each line claims, as `time_of` returns it."""
-    return array("q", [moment if (moment := time_of(line)) < _NEVER else _NEVER for line in lines])
+    """The time that each line claims, as `peek_time` returns it."""
+    return array("q", [moment if (moment := peek_time(line)) < _MAX_TIME else _MAX_TIME for line in lines])
 
 
-def events(log: str, entries: Iterable[AuditEntry]) -> Iterator[tuple[AuditEvent, bool]]:
+def iter_events(log: str, entries: Iterable[AuditEntry]) -> Iterator[tuple[AuditEvent, bool]]:
     """The events of a log's records, and whether each is as it was written.
 
     Args:
         log: the log's identity.
     """
     for record, who, trusted in entries:
-        if record.op not in HELPING:
+        if record.op not in METADATA_OPS:
             yield AuditEvent(log, record, who), trusted
 
 
-class Clock:
+class TimeCutoff:
     """Decides which records precede a point in time, although their timestamps may be out of order.
 
     A program can be given any time (faketime(1)), and a clock can be put back.  So a record is from before only if it
@@ -170,13 +170,13 @@ class Clock:
 
 
 def find_window(times: Iterable[Sequence[int]], since: float) -> tuple[int, int]:
-    """The segment, and its line, where the records since then begin, by `Clock`; both from 0.
+    """The segment, and its line, where the records since then begin, by `TimeCutoff`; both from 0.
 
     Args:
         times: of each segment, as `read_times` returns them.
         since: seconds since 1970.
     """
-    clock, found = Clock(since), (0, 0)
+    clock, found = TimeCutoff(since), (0, 0)
     for at, moments in enumerate(times):
         lines: Iterable[tuple[int, int]] = enumerate(moments, 1)
         if moments and clock.is_past(latest := max(moments)):  # only the last line with that time can matter

@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from time import perf_counter
 from typing import TYPE_CHECKING, Any, Final
 
-from ..chain.links import Context, Onward, report
-from ..chain.observers import Outcome, names_of, outcome_of
+from ..chain.links import CallNext, OperationContext, warn_observer_failure
+from ..chain.observers import Outcome, get_affected_names, get_outcome
 from ..errors import FactoryWagerError, StoreError, UnrecordedError
 from ..flow import Flow
 from ..model import Secret
 from ..model.operation import Operation
 from . import anchors
-from .format.record import RecordDraft, drafted
-from .format.state import REQUIRED, SYNCED, LogState
-from .log import Log
+from .format.record import RecordDraft, draft_record
+from .format.state import DURABLE, REQUIRED, LogState
+from .log import AuditLog
 
 if TYPE_CHECKING:
     from ..chain.cache import Cache
@@ -23,22 +23,22 @@ if TYPE_CHECKING:
 
 _BEGUN: Final = "begun"  # the outcome in the record that precedes a write, if there must be one
 
-_logs: Final[dict[str, Log]] = {}  # one for each directory, so that all of a process's stores share its lock
+_logs: Final[dict[str, AuditLog]] = {}  # one for each directory, so that all of a process's stores share its lock
 
 
-def log_in(directory: str) -> Log | None:
+def get_active_log(directory: str) -> AuditLog | None:
     """The log in a directory; ``None`` if it is off."""
     log = _logs.get(directory)
     if log is None:
-        log = _logs.setdefault(directory, Log(directory))
+        log = _logs.setdefault(directory, AuditLog(directory))
     try:
-        state = log.look()
+        state = log.read_state()
     except StoreError:  # the first record finds out why, and reports it
         return log
     return log if state is None or state.on else None
 
 
-class Recorder:
+class AuditRecorder:
     """Records operations, with their programs and outcomes; never a value, nor its length.
 
     Args:
@@ -49,13 +49,13 @@ class Recorder:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, log: Log, cache: Cache | None, demanded: bool) -> None:
+    def __init__(self, log: AuditLog, cache: Cache | None, demanded: bool) -> None:
         self.log = log
         self._cache = cache
         self._cached_reads: CachedReads | None = None
         self._demanded = demanded
 
-    def round(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def run_recorded(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         """The operation, and its record.
 
         Raises:
@@ -68,17 +68,17 @@ class Recorder:
             yield from self._record(operation, operation.names, context, _BEGUN, None, or_refuse=True)
         names = operation.names
         try:
-            result = yield from onward()
+            result = yield from call_next()
         except BaseException as error:
             seconds = perf_counter() - begun
             if isinstance(error, Exception):
                 end = error.code if isinstance(error, FactoryWagerError) else Outcome.FAILED
                 yield from self._record(operation, names, context, end, seconds)
             else:  # canceled: the driver performs no more requests
-                self._canceled(operation, context, seconds)
+                self._record_canceled(operation, context, seconds)
             raise
         seconds = perf_counter() - begun
-        end, names = outcome_of(operation, context, result), names_of(operation, result)
+        end, names = get_outcome(operation, context, result), get_affected_names(operation, result)
         try:
             state = yield from self._record(operation, names, context, end, seconds, or_refuse=required and not writes)
         except BaseException:
@@ -99,7 +99,7 @@ class Recorder:
         self,
         operation: Operation,
         names: tuple[str, ...],
-        context: Context,
+        context: OperationContext,
         end: str,
         seconds: float | None,
         *,
@@ -124,21 +124,21 @@ class Recorder:
                 raise
             if or_refuse:
                 raise UnrecordedError(f"audit logging is required, but it failed: {error}", hint=error.hint) from None
-            if self.log.miss():
-                report(f"the {operation} operation was not recorded in the audit log", error)
+            if self.log.count_missed():
+                warn_observer_failure(f"the {operation} operation was not recorded in the audit log", error)
             return None
 
-    def _canceled(self, operation: Operation, context: Context, seconds: float) -> None:
+    def _record_canceled(self, operation: Operation, context: OperationContext, seconds: float) -> None:
         draft = self._draft(operation, operation.names, context.store, Outcome.CANCELED, seconds)
         if not self.log.write_now([draft]):
-            self.log.miss()
+            self.log.count_missed()
 
-    def _after_write(self, state: LogState, context: Context) -> Flow[None]:
+    def _after_write(self, state: LogState, context: OperationContext) -> Flow[None]:
         """Sync the record of a change to the disk, if the user chose that, and store an anchor, if one is due."""
-        if state.switches & SYNCED:
+        if state.switches & DURABLE:
             yield from self.log.sync(context.terms.deadline)
         if anchors.is_due(state) and state.store == context.store:
-            yield from anchors.in_store(self.log, (yield from context.choose()), context.terms)
+            yield from anchors.save_to_store(self.log, (yield from context.choose()), context.terms)
 
     def _count(self, cache: Cache, store: str) -> None:
         """Count the reads that the cache answers from now on."""
@@ -146,7 +146,7 @@ class Recorder:
             from .cached_reads import CachedReads
 
             self._cached_reads = CachedReads(self.log, cache, store)
-        self._cached_reads.go_on()
+        self._cached_reads.schedule()
 
     def _draft(
         self, operation: Operation, names: tuple[str, ...], store: str, end: str, seconds: float | None
@@ -161,10 +161,10 @@ class Recorder:
             "rehearsed": caller.rehearsing or None,
         }
         of = {"service": operation.service, "names": names, "reason": caller.reason, "for": caller.purpose}
-        return drafted(operation.verb.name, _given(members), _given(of))
+        return draft_record(operation.verb.name, _drop_none(members), _drop_none(of))
 
 
-def _given(members: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_none(members: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in members.items() if value is not None}
 
 

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 
 from ..model import Ref
 from .format.event import AuditEvent
-from .reading import Clock
+from .reading import TimeCutoff
 
-_ENOUGH: Final = 200  # records, before an hour without any is remarkable
+_MIN_BASELINE: Final = 200  # records, before an hour without any is remarkable
 
 
 class Novelty(StrEnum):
@@ -25,15 +25,15 @@ class Novelty(StrEnum):
     DAMAGED = "not as it was written"
 
 
-class Remarkable(NamedTuple):
+class UnusualEvent(NamedTuple):
     """A record, and the first reason that applies to it."""
 
     why: Novelty
     event: AuditEvent
 
 
-def review(events: Iterable[tuple[AuditEvent, bool]], since: float) -> list[Remarkable]:
-    """The remarkable records from ``since`` on, by `Clock`.
+def find_unusual_events(events: Iterable[tuple[AuditEvent, bool]], since: float) -> list[UnusualEvent]:
+    """The remarkable records from ``since`` on, by `TimeCutoff`.
 
     Args:
         events: all records of the log, in order, and whether each is as it was written.
@@ -42,7 +42,7 @@ def review(events: Iterable[tuple[AuditEvent, bool]], since: float) -> list[Rema
     programs: set[str] = set()
     uses: set[tuple[str, Ref]] = set()
     hours: Counter[int] = Counter()
-    clock, found = Clock(since), list[Remarkable]()
+    clock, found = TimeCutoff(since), list[UnusualEvent]()
     for event, trusted in events:
         program = str(event.who.get("program", ""))
         hour = datetime.fromtimestamp(event.record.time / 1e6).hour
@@ -50,15 +50,15 @@ def review(events: Iterable[tuple[AuditEvent, bool]], since: float) -> list[Rema
         if clock.is_before(event.record.time):
             found.clear()
         elif not trusted:
-            found.append(Remarkable(Novelty.DAMAGED, event))
+            found.append(UnusualEvent(Novelty.DAMAGED, event))
         elif event.failed:
-            found.append(Remarkable(Novelty.FAILED, event))
+            found.append(UnusualEvent(Novelty.FAILED, event))
         elif program not in programs:
-            found.append(Remarkable(Novelty.PROGRAM, event))
+            found.append(UnusualEvent(Novelty.PROGRAM, event))
         elif not entries <= uses:
-            found.append(Remarkable(Novelty.ENTRY, event))
-        elif hours.total() >= _ENOUGH and not hours[hour]:
-            found.append(Remarkable(Novelty.HOUR, event))
+            found.append(UnusualEvent(Novelty.ENTRY, event))
+        elif hours.total() >= _MIN_BASELINE and not hours[hour]:
+            found.append(UnusualEvent(Novelty.HOUR, event))
         programs.add(program)
         uses |= entries
         hours[hour] += 1

@@ -6,13 +6,13 @@ import os
 import re
 from typing import Final, NamedTuple
 
-from ..transports.files.reading import read_found
-from .format.checking import RecordPlace
-from .format.ratchet import RatchetStep, at
-from .format.record import CODE, number_of, read
+from ..transports.files.reading import read_regular_file
+from .format.checking import RecordPosition
+from .format.ratchet import RatchetStep, advance_to
+from .format.record import CODE, decode_record, peek_number
 from .writing import FAILURES
 
-PACKED: Final = ".gz"  # ends the name of a compressed segment
+COMPRESSED_SUFFIX: Final = ".gz"  # ends the name of a compressed segment
 
 _NAME: Final = re.compile(r"\d{8}\.jsonl(\.gz)?")
 
@@ -24,9 +24,9 @@ class Segment(NamedTuple):
     path: str
 
     @property
-    def is_packed(self) -> bool:
+    def is_compressed(self) -> bool:
         """Whether it is compressed; the one that is written never is."""
-        return self.name.endswith(PACKED)
+        return self.name.endswith(COMPRESSED_SUFFIX)
 
     @property
     def size(self) -> int:
@@ -42,7 +42,7 @@ class Segment(NamedTuple):
         Raises:
             StoreError: it cannot be read.
         """
-        return unpacked(self.raw()) if self.is_packed else self.raw()
+        return decompress_segment(self.raw()) if self.is_compressed else self.raw()
 
     def raw(self) -> bytes:
         """The bytes of its file; none if it has been pruned since it was found.
@@ -51,14 +51,18 @@ class Segment(NamedTuple):
             StoreError: it cannot be read.
         """
         try:
-            return read_found(self.path, os.lstat(self.path).st_size)
+            return read_regular_file(self.path, os.lstat(self.path).st_size)
         except FileNotFoundError:
-            return b"" if self.is_packed else Segment(self.name + PACKED, self.path + PACKED).data()
+            return (
+                b""
+                if self.is_compressed
+                else Segment(self.name + COMPRESSED_SUFFIX, self.path + COMPRESSED_SUFFIX).data()
+            )
         except OSError as error:
-            raise FAILURES.of(error, self.path, "read", follows=False) from None
+            raise FAILURES.translate(error, self.path, "read", follows=False) from None
 
 
-def segments(directory: str) -> list[Segment]:
+def list_segments(directory: str) -> list[Segment]:
     """The existing segments, in order.
 
     Raises:
@@ -69,24 +73,30 @@ def segments(directory: str) -> list[Segment]:
     except FileNotFoundError:
         return []
     except OSError as error:
-        raise FAILURES.of(error, directory, "read") from None
-    plain = {name for name in names if not name.endswith(PACKED)}  # of one that was being compressed, this counts
-    wanted = [name for name in names if _NAME.fullmatch(name) and (name in plain or name[: -len(PACKED)] not in plain)]
+        raise FAILURES.translate(error, directory, "read") from None
+    plain = {
+        name for name in names if not name.endswith(COMPRESSED_SUFFIX)
+    }  # of one that was being compressed, this counts
+    wanted = [
+        name
+        for name in names
+        if _NAME.fullmatch(name) and (name in plain or name[: -len(COMPRESSED_SUFFIX)] not in plain)
+    ]
     return [Segment(name, f"{directory}{os.sep}{name}") for name in wanted]
 
 
-def code_of(directory: str, number: int) -> bytes | None:
+def find_record_mac(directory: str, number: int) -> bytes | None:
     """The code of a record in the files; ``None`` if they do not have the record."""
     mark = b'{"n":%d,' % number
-    for segment in reversed(segments(directory)):
+    for segment in reversed(list_segments(directory)):
         data = segment.data()
-        if (number_of(data) or 0) <= number:
+        if (peek_number(data) or 0) <= number:
             at = data.find(mark)
             return data[at : data.find(b"\n", at)][CODE] if at >= 0 else None
     return None
 
 
-def unpacked(raw: bytes) -> bytes:
+def decompress_segment(raw: bytes) -> bytes:
     """The lines of a compressed segment; none of a damaged one, whose records are missing then."""
     import gzip
     import zlib
@@ -97,15 +107,15 @@ def unpacked(raw: bytes) -> bytes:
         return b""
 
 
-def beginning(data: bytes, start: RatchetStep) -> RecordPlace | None:
+def find_segment_start(data: bytes, start: RatchetStep) -> RecordPosition | None:
     """The place where a segment begins, from its first record; ``None`` without that record.
 
     Args:
         start: the keys of record 0.
     """
     line = data[: data.find(b"\n")]
-    record = read(line, None)
-    number = number_of(line)
+    record = decode_record(line, None)
+    number = peek_number(line)
     if record is None or number is None or record.op != "head":
         return None
-    return RecordPlace(at(start, number), str(record.members.get("after")).encode())
+    return RecordPosition(advance_to(start, number), str(record.members.get("after")).encode())

@@ -1,7 +1,8 @@
 """`summarize_log`: which programs used which entries, and when, without decoding any record twice.
 
-Each segment has a `Summary`, which `summary_files` caches.  A summary depends only on its segment's bytes and the log's
-seed, so it stays valid as the clock moves and as other segments come and go.  It makes no claim that the records are
+Each segment has a `SegmentSummary`, which `summary_files` caches.  A summary depends only on its segment's bytes and
+the log's seed, so it stays valid as the clock moves and as other segments come and go.  It makes no claim that the
+records are
 intact: `verifying` checks that, and never reads a summary.
 """
 
@@ -17,14 +18,16 @@ from typing import Final, NamedTuple
 
 from ..model import Ref
 from .format.event import AuditEvent
-from .format.ratchet import RatchetStep, first
-from .format.record import Record, read
-from .reading import HELPING, LineKeys, find_window, read_processes, read_times
-from .segments import Segment, beginning, segments
-from .summary_files import Action, Occurrences, Summary, SummaryFiles, remove_orphans
+from .format.ratchet import RatchetStep, first_step
+from .format.record import LogRecord, decode_record
+from .reading import METADATA_OPS, LineKeys, find_window, read_processes, read_times
+from .segments import Segment, find_segment_start, list_segments
+from .summary_files import AuditAction, Occurrences, SegmentSummary, SummaryFiles, remove_orphans
 
-_SETTLED: Final = 3 * 10**9  # nanoseconds: within one tick of a file system's clock, two writes get the same timestamp
-_LATEST: Final = 253_402_214_400 * 10**6  # the last day that a `datetime` can hold, in microseconds since 1970
+_SETTLE_NANOSECONDS: Final = (
+    3 * 10**9
+)  # nanoseconds: within one tick of a file system's clock, two writes get the same timestamp
+_MAX_TIME: Final = 253_402_214_400 * 10**6  # the last day that a `datetime` can hold, in microseconds since 1970
 
 
 class Activity(NamedTuple):
@@ -35,7 +38,7 @@ class Activity(NamedTuple):
         reaches: whether the log has records from before that time.
     """
 
-    segments: list[dict[Action, Occurrences]]
+    segments: list[dict[AuditAction, Occurrences]]
     reaches: bool
 
 
@@ -50,8 +53,8 @@ def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = Tru
     Raises:
         StoreError: the log cannot be read.
     """
-    files, start = SummaryFiles(directory, seed, is_writable=save), first(seed)
-    parts = segments(directory)
+    files, start = SummaryFiles(directory, seed, is_writable=save), first_step(seed)
+    parts = list_segments(directory)
     if save:
         remove_orphans(directory, parts)
     summaries = [_summarize_segment(part, files, start) for part in parts]
@@ -62,13 +65,13 @@ def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = Tru
     return Activity(found, (at, line) != (0, 0))
 
 
-def _drop_earlier(actions: dict[Action, Occurrences], start: int) -> Iterator[tuple[Action, Occurrences]]:
+def _drop_earlier(actions: dict[AuditAction, Occurrences], start: int) -> Iterator[tuple[AuditAction, Occurrences]]:
     for action, each in actions.items():
         if pairs := [(time, line) for time, line in zip(*each, strict=True) if line >= start]:
             yield action, _pack_occurrences(pairs)
 
 
-def _summarize_segment(segment: Segment, files: SummaryFiles, start: RatchetStep) -> Summary:
+def _summarize_segment(segment: Segment, files: SummaryFiles, start: RatchetStep) -> SegmentSummary:
     """
     Args:
         start: the keys of record 0.
@@ -97,7 +100,7 @@ def _stamp_file(path: str) -> str:
         found = os.lstat(path)
     except OSError:  # reading it raises the reason
         return ""
-    if time_ns() - found.st_ctime_ns < _SETTLED:
+    if time_ns() - found.st_ctime_ns < _SETTLE_NANOSECONDS:
         return ""
     return f"{found.st_dev} {found.st_ino} {found.st_size} {found.st_mtime_ns} {found.st_ctime_ns}"
 
@@ -106,13 +109,13 @@ def _hash_prefix(data: bytes, size: int) -> str:
     return sha256(memoryview(data)[:size]).hexdigest()
 
 
-def _begin_summary(data: bytes, start: RatchetStep) -> Summary:
+def _begin_summary(data: bytes, start: RatchetStep) -> SegmentSummary:
     """The summary of none of a segment's lines."""
-    place = beginning(data, start)
-    return Summary("", 0, _hash_prefix(data, 0), start if place is None else place.step, array("q"), {}, b"{}")
+    place = find_segment_start(data, start)
+    return SegmentSummary("", 0, _hash_prefix(data, 0), start if place is None else place.step, array("q"), {}, b"{}")
 
 
-def _extend_summary(summary: Summary, data: bytes, end: int, start: RatchetStep) -> Summary:
+def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: RatchetStep) -> SegmentSummary:
     """The summary of a segment's first ``end`` bytes, from that of fewer."""
     if end == summary.size:
         return summary
@@ -128,12 +131,14 @@ def _extend_summary(summary: Summary, data: bytes, end: int, start: RatchetStep)
         earlier = zip(*actions[action], strict=True) if action in actions else ()
         actions[action] = _pack_occurrences([*earlier, *pairs])
     times = summary.times + read_times(lines)
-    return Summary("", end, _hash_prefix(data, end), summary.step, times, actions, Summary.encode_programs(programs))
+    return SegmentSummary(
+        "", end, _hash_prefix(data, end), summary.step, times, actions, SegmentSummary.encode_programs(programs)
+    )
 
 
 def _group_records(
-    lines: list[bytes], before: Summary, programs: dict[str, str]
-) -> dict[Action, list[tuple[int, int]]]:
+    lines: list[bytes], before: SegmentSummary, programs: dict[str, str]
+) -> dict[AuditAction, list[tuple[int, int]]]:
     """The time and line of each record that refers to entries.
 
     Args:
@@ -141,11 +146,11 @@ def _group_records(
         programs: of each process; one without a description is added, so that a late description is noticed.
     """
     keys = LineKeys(before.step)
-    found: dict[Action, list[tuple[int, int]]] = {}
+    found: dict[AuditAction, list[tuple[int, int]]] = {}
     alike: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
     for number, line in enumerate(lines, len(before.times)):
-        record = None if b',"op":"who",' in line[:64] else read(line, keys.find_step(line))
-        if record is None or record.op in HELPING or not 0 < record.time < _LATEST:
+        record = None if b',"op":"who",' in line[:64] else decode_record(line, keys.find_step(line))
+        if record is None or record.op in METADATA_OPS or not 0 < record.time < _MAX_TIME:
             continue
         members = record.members
         program = programs.setdefault(str(members.get("who")), "")
@@ -157,9 +162,9 @@ def _group_records(
     return found
 
 
-def _describe_record(record: Record, program: str) -> Action:
+def _describe_record(record: LogRecord, program: str) -> AuditAction:
     event = AuditEvent("", record, {"program": program})
-    return Action(record.op, str(record.members.get("by", "")), event.program, _list_refs(event))
+    return AuditAction(record.op, str(record.members.get("by", "")), event.program, _list_refs(event))
 
 
 def _list_refs(event: AuditEvent) -> tuple[Ref, ...]:

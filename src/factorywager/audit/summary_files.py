@@ -1,4 +1,4 @@
-"""`SummaryFiles`: cache the `Summary` of each segment in a file beside it, ``00000001.summary``.
+"""`SummaryFiles`: cache the `SegmentSummary` of each segment in a file beside it, ``00000001.summary``.
 
 A file is a nonce and one AES-GCM message, under a key derived from the log's seed and from the layout's version.  So
 a file that is damaged, belongs to another log, or was written in another layout fails to decrypt, and is rebuilt.
@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 from ..errors import FactoryWagerError
 from ..model import Ref
 from ..transports.files.private import discard, read_private
-from ..transports.files.writing import write_over
+from ..transports.files.writing import write_atomically
 from .format.ratchet import RatchetStep
 from .segments import Segment
 from .writing import FAILURES
@@ -30,10 +30,10 @@ _NAME: Final = re.compile(r"(\d{8})\.summary(\.[0-9a-f]+)?")  # with the suffix,
 _NONCE_BYTES: Final = 12
 _LENGTH_BYTES: Final = 4
 _BLOCK: Final = 4096  # bytes: names are padded to a multiple, so that a file's size says little about them
-_LARGEST: Final = 1 << 27  # bytes, eight times a segment
+_MAX_FILE_SIZE: Final = 1 << 27  # bytes, eight times a segment
 
 
-class Action(NamedTuple):
+class AuditAction(NamedTuple):
     """An operation by a program on some secrets: what records that differ only in time and outcome share.
 
     Attributes:
@@ -59,7 +59,7 @@ class Occurrences(NamedTuple):
     lines: array[int]
 
 
-class Summary(NamedTuple):
+class SegmentSummary(NamedTuple):
     """The decoded contents of a segment's first lines.
 
     Attributes:
@@ -76,7 +76,7 @@ class Summary(NamedTuple):
     digest: str
     step: RatchetStep
     times: array[int]
-    actions: dict[Action, Occurrences]
+    actions: dict[AuditAction, Occurrences]
     programs: bytes
 
     def decode_programs(self) -> dict[str, str]:
@@ -103,27 +103,27 @@ class SummaryFiles:
         layout = f"segment summaries {_VERSION} {sys.byteorder}".encode()
         self._cipher = AESGCM(blake2b(layout, key=seed, digest_size=32).digest())
 
-    def load(self, segment: Segment) -> Summary | None:
+    def load(self, segment: Segment) -> SegmentSummary | None:
         """The cached summary, which may be out of date; ``None`` if there is no usable one."""
         from cryptography.exceptions import InvalidTag
 
         path = self._find_path(segment)
         try:
-            block = memoryview(bytearray(min(os.lstat(path).st_size, _LARGEST)))
+            block = memoryview(bytearray(min(os.lstat(path).st_size, _MAX_FILE_SIZE)))
             read_private(path, block, FAILURES)
             return _decode_summary(self._cipher.decrypt(block[:_NONCE_BYTES], block[_NONCE_BYTES:], None))
         except (OSError, FactoryWagerError, InvalidTag, ValueError):
             return None
 
-    def save(self, segment: Segment, summary: Summary) -> None:
+    def save(self, segment: Segment, summary: SegmentSummary) -> None:
         """Replace the cached summary atomically, if possible."""
         if not self._is_writable:
             return
         path, nonce = self._find_path(segment), os.urandom(_NONCE_BYTES)
-        if os.path.islink(path):  # `write_over` would replace its target
+        if os.path.islink(path):  # `write_atomically` would replace its target
             return
         with suppress(FactoryWagerError):  # the next call takes longer
-            write_over(path, nonce + self._cipher.encrypt(nonce, _encode_summary(summary), None), 0o600, FAILURES)
+            write_atomically(path, nonce + self._cipher.encrypt(nonce, _encode_summary(summary), None), 0o600, FAILURES)
 
     def _find_path(self, segment: Segment) -> str:
         return f"{self._directory}{os.sep}{segment.name[:8]}.summary"
@@ -138,7 +138,7 @@ def remove_orphans(directory: str, parts: Sequence[Segment]) -> None:
                 discard(f"{directory}{os.sep}{name}")
 
 
-def _encode_summary(summary: Summary) -> bytes:
+def _encode_summary(summary: SegmentSummary) -> bytes:
     """The length of a JSON header, the header, the arrays, and the programs."""
     stamp, size, digest, (number, seed, keys), times, actions, programs = summary
     refs = {ref: at for at, ref in enumerate({ref for action in actions for ref in action.refs})}
@@ -149,7 +149,7 @@ def _encode_summary(summary: Summary) -> bytes:
     return b"".join([len(header).to_bytes(_LENGTH_BYTES), header, times, *columns, programs])
 
 
-def _decode_summary(data: bytes) -> Summary:
+def _decode_summary(data: bytes) -> SegmentSummary:
     stream = BytesIO(data)
 
     def read_array(kind: str, length: int) -> array[int]:
@@ -160,10 +160,10 @@ def _decode_summary(data: bytes) -> Summary:
     refs = [Ref(*name) for name in names]
     times = read_array("q", lines)
     actions = {
-        Action(op, command, program, tuple(refs[at] for at in indexes)): Occurrences(
+        AuditAction(op, command, program, tuple(refs[at] for at in indexes)): Occurrences(
             read_array("q", length), read_array("I", length)
         )
         for op, command, program, indexes, length in rows
     }
     step = RatchetStep(number, bytes.fromhex(seed), bytes.fromhex(keys))
-    return Summary(stamp, size, digest, step, times, actions, stream.read())
+    return SegmentSummary(stamp, size, digest, step, times, actions, stream.read())

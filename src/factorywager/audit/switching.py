@@ -15,23 +15,23 @@ from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.home import default_home
 from ..model.ref import AUDIT
-from ..transports.files.private import make_directory, rehearse_directory
-from .format.checking import RecordPlace, check
-from .format.ratchet import SEED_BYTES, first
-from .format.record import NO_CODE, drafted, read
-from .format.state import CHOICES, ON, LogState, format_of_log
-from .log import Log
-from .segments import segments
-from .writing import FAILURES, look
+from ..transports.files.private import check_can_make_directory, make_directory
+from .format.checking import RecordPosition, check_segment
+from .format.ratchet import SEED_BYTES, first_step
+from .format.record import NO_CODE, decode_record, draft_record
+from .format.state import CHOICES, ON, LogState, get_log_format
+from .log import AuditLog
+from .segments import list_segments
+from .writing import FAILURES, read_log_state
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
 
 _IDENTITY_BYTES: Final = 8
-_MOST: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000
+_MAX_SEGMENT_RECORDS: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000
 
 
-def directory() -> str:
+def get_log_directory() -> str:
     """The directory of the user's log, which may not exist yet.
 
     Raises:
@@ -40,7 +40,7 @@ def directory() -> str:
     return f"{default_home()}{os.sep}audit"
 
 
-def turn_on(operations: ChainedOperations, switches: int) -> Flow[LogState]:
+def turn_on(operations: BaseOperations, switches: int) -> Flow[LogState]:
     """Record every operation of this user from now on; an earlier log is continued.
 
     Args:
@@ -51,54 +51,54 @@ def turn_on(operations: ChainedOperations, switches: int) -> Flow[LogState]:
         NotFoundError: the store no longer has the seed of the existing log.
         StoreError: the store, or the log's directory, cannot be written.
     """
-    path = directory()
+    path = get_log_directory()
     if operations.caller.rehearsing:
-        rehearse_directory(path, FAILURES)
+        check_can_make_directory(path, FAILURES)
     else:
         for part in (os.path.dirname(path), path):  # both must be private, also if they are there
             make_directory(part, FAILURES)
     try:
-        state = look(path)
+        state = read_log_state(path)
     except CorruptError:
-        state = yield from _recovered(operations, path)
+        state = yield from _recover_state(operations, path)
     if state is None:
-        state = yield from _begun(operations, path)
+        state = yield from _create_log(operations, path)
     else:
-        yield from seed_of(operations, state)  # a log that cannot be checked is not continued
+        yield from read_seed(operations, state)  # a log that cannot be checked is not continued
     if operations.caller.rehearsing:
         return state._replace(switches=switches | ON)
-    log = Log(path)
-    writer = yield from log.hold()
+    log = AuditLog(path)
+    writer = yield from log.acquire()
     try:
         with suppress(CorruptError):  # the recovered one takes its place
             state = writer.state() or state
         state = state._replace(switches=switches | ON)
         chosen = [name for name, switch in CHOICES.items() if switch & switches]
-        return log.append(writer, state, [drafted("on", {"who": log.who, "chosen": chosen})])
+        return log.append(writer, state, [draft_record("on", {"who": log.who, "chosen": chosen})])
     finally:
         log.release()
         log.close()
 
 
-def turn_off(*, rehearsing: bool) -> Flow[LogState | None]:
+def turn_off(*, dry_run: bool) -> Flow[LogState | None]:
     """Stop recording, with a last record of that; returns ``None`` if the log was off already.
 
     Args:
-        rehearsing: do nothing.
+        dry_run: do nothing.
 
     Raises:
         StoreError: the log cannot be written, and stays on.
     """
-    path = directory()
-    state = look(path) if os.path.isdir(path) else None
+    path = get_log_directory()
+    state = read_log_state(path) if os.path.isdir(path) else None
     if state is None or not state.on:
         return None
-    if rehearsing:
+    if dry_run:
         return state
-    log = Log(path)
-    writer = yield from log.hold()
+    log = AuditLog(path)
+    writer = yield from log.acquire()
     try:
-        state = log.append(writer, writer.state() or state, [drafted("off", {"who": log.who})])
+        state = log.append(writer, writer.state() or state, [draft_record("off", {"who": log.who})])
         state = state._replace(switches=state.switches & ~ON)
         writer.save(state)
         return state
@@ -107,7 +107,7 @@ def turn_off(*, rehearsing: bool) -> Flow[LogState | None]:
         log.close()
 
 
-def _begun(operations: ChainedOperations, path: str) -> Flow[LogState]:
+def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     """A new log, which is off: its seed is in the store before anything is written under it."""
     store = yield from operations.serving(operations.terms())
     if store.name == "memory":
@@ -119,11 +119,11 @@ def _begun(operations: ChainedOperations, path: str) -> Flow[LogState]:
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
     ref = Ref(AUDIT, name)
     yield from operations.internally("the audit log").set(ref, Secret(seed.hex()))
-    new = LogState(name, first(seed), NO_CODE, 1, 0, 0, 0, 0, store.name)
+    new = LogState(name, first_step(seed), NO_CODE, 1, 0, 0, 0, 0, store.name)
     if operations.caller.rehearsing:
         return new
-    log = Log(path)
-    writer = yield from log.hold()
+    log = AuditLog(path)
+    writer = yield from log.acquire()
     try:
         state = writer.state()
         if state is None:
@@ -137,34 +137,34 @@ def _begun(operations: ChainedOperations, path: str) -> Flow[LogState]:
     return state
 
 
-def _recovered(operations: ChainedOperations, path: str) -> Flow[LogState]:
+def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
     """The state according to a log's records; the next record describes what follows them in the file.
 
     Raises:
         NotFoundError: the log is not there, or its key is not in this store.
         UnavailableError: a later version wrote these records.
     """
-    parts = segments(path)
-    head = read(parts[-1].data().partition(b"\n")[0], None) if parts else None
+    parts = list_segments(path)
+    head = decode_record(parts[-1].data().partition(b"\n")[0], None) if parts else None
     if head is None or head.op != "head":
         raise NotFoundError(
             f"cannot rebuild the audit log's state: no records found in {path}",
             hint=f"move {path} elsewhere to start a new log",
         )
-    format_of_log().checked(head.members.get("format"))
+    get_log_format().check_version(head.members.get("format"))
     store = yield from operations.serving(operations.terms())
-    state = LogState(head.members["log"], first(bytes(SEED_BYTES)), NO_CODE, len(parts), 0, 0, 0, 0, store.name)
-    place = RecordPlace(first((yield from seed_of(operations, state))), NO_CODE)
+    state = LogState(head.members["log"], first_step(bytes(SEED_BYTES)), NO_CODE, len(parts), 0, 0, 0, 0, store.name)
+    place = RecordPosition(first_step((yield from read_seed(operations, state))), NO_CODE)
     for part in parts:
         data = part.data()
-        checked = check(data, place, head.number + _MOST)
+        checked = check_segment(data, place, head.number + _MAX_SEGMENT_RECORDS)
         place = checked.place
     last = checked.whole[-1] if checked.whole else b""
     size = data.rfind(last) + len(last) + 1
     return state._replace(step=place.step, before=place.before, segment=int(parts[-1].name[:8]), size=size)
 
 
-def seed_of(operations: ChainedOperations, state: LogState) -> Flow[bytes]:
+def read_seed(operations: BaseOperations, state: LogState) -> Flow[bytes]:
     """The first seed of a log.
 
     Raises:
@@ -178,7 +178,8 @@ def seed_of(operations: ChainedOperations, state: LogState) -> Flow[bytes]:
             NotFoundError,
             "the audit log's key is not in this store, so the log cannot be verified or resumed",
             ref,
-            hint=f"set FACTORYWAGER_STORE to {state.store}, where the key was saved, or move {directory()} elsewhere "
+            hint=f"set FACTORYWAGER_STORE to {state.store}, where the key was saved, or move "
+            f"{get_log_directory()} elsewhere "
             f"to start a new log",
         )
     with secret.lease() as view:

@@ -15,14 +15,14 @@ from ..model.ref import describe_store
 from . import anchors
 from .anchors import LogAnchor
 from .format.checking import CheckedSegment
-from .format.record import CODE, NO_CODE, Record, drafted, number_of
-from .log import Log
-from .segments import PACKED
-from .switching import seed_of
-from .walking import walk
+from .format.record import CODE, NO_CODE, LogRecord, draft_record, peek_number
+from .log import AuditLog
+from .segments import COMPRESSED_SUFFIX
+from .switching import read_seed
+from .walking import check_segments
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
     from .format.state import LogState
 
 
@@ -30,7 +30,7 @@ _ACCEPTED: Final = "accepted"  # the operation of a record that names known faul
 _ROUNDS: Final = 3  # writing after a damage shows it in another form, once
 
 
-class Fault(NamedTuple):
+class LogFault(NamedTuple):
     """Something in a log that is not as it was written; see `Damage`.
 
     Attributes:
@@ -57,12 +57,12 @@ class Fault(NamedTuple):
 
 
 def describe_witness(by: str) -> str:
-    """`Remembered.by`, which is also a value in JSON, as a message shows it."""
+    """`AnchorWitness.by`, which is also a value in JSON, as a message shows it."""
     names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
     return names.get(by, describe_store(by))
 
 
-class Remembered(NamedTuple):
+class AnchorWitness(NamedTuple):
     """An anchor and the name of the place that holds it."""
 
     by: str
@@ -84,14 +84,14 @@ class LogVerdict(NamedTuple):
 
     records: int
     end: int
-    faults: list[Fault]
-    complete: Remembered | None
+    faults: list[LogFault]
+    complete: AnchorWitness | None
     unasked: dict[str, str]
-    notes: list[Record]
-    accepted: list[Fault] = []  # noqa: RUF012 - it is never changed
+    notes: list[LogRecord]
+    accepted: list[LogFault] = []  # noqa: RUF012 - it is never changed
 
 
-def verify(operations: ChainedOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
+def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
     """Check a log.
 
     Args:
@@ -102,10 +102,13 @@ def verify(operations: ChainedOperations, directory: str, state: LogState) -> Fl
         NotFoundError: the store does not have the seed.
         StoreError: the store, or the log, cannot be read.
     """
-    seed = yield from seed_of(operations, state)
+    seed = yield from read_seed(operations, state)
     unasked: dict[str, str] = {}
-    memories = [Remembered("the log's state", LogAnchor(state.step.number, state.before, 0))]
-    for by, asked in (("the kernel", _kernel(state.log)), (state.store, anchors.of_store(operations, state.log))):
+    witnesses = [AnchorWitness("the log's state", LogAnchor(state.step.number, state.before, 0))]
+    for by, asked in (
+        ("the kernel", _read_kernel_anchor(state.log)),
+        (state.store, anchors.read_from_store(operations, state.log)),
+    ):
         try:
             anchor = yield from asked
         except StoreError as error:
@@ -114,58 +117,58 @@ def verify(operations: ChainedOperations, directory: str, state: LogState) -> Fl
             if anchor is None:
                 unasked[by] = "it has no checkpoint of this log yet"
             else:
-                memories.append(Remembered(by, anchor))
-    return _checked(directory, seed, memories)._replace(unasked=unasked)
+                witnesses.append(AnchorWitness(by, anchor))
+    return _verify_segments(directory, seed, witnesses)._replace(unasked=unasked)
 
 
-def _kernel(log: str) -> Flow[LogAnchor | None]:
+def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
     yield from ()
-    return anchors.of_kernel(log)
+    return anchors.read_from_kernel(log)
 
 
-def _checked(directory: str, seed: bytes, memories: list[Remembered]) -> LogVerdict:
+def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]) -> LogVerdict:
     """
     Args:
-        memories: the log's own first.
+        witnesses: the log's own first.
     """
     records = end = 0
-    accepted: dict[int, Record] = {}
-    faults: list[Fault] = []
-    notes: list[Record] = []
+    accepted: dict[int, LogRecord] = {}
+    faults: list[LogFault] = []
+    notes: list[LogRecord] = []
     codes = {0: NO_CODE}
-    for segment, checked in walk(directory, seed):
+    for segment, checked in check_segments(directory, seed):
         records += len(checked.whole)
         end = checked.place.step.number
         notes += checked.notable.values()
         for note in checked.notable.values():
-            if note.op == _ACCEPTED and _is_whole(note, checked):  # else a program could accept its own changes
+            if note.op == _ACCEPTED and _is_authentic(note, checked):  # else a program could accept its own changes
                 accepted[note.number] = note
         faults += [
-            Fault(segment.name, *damage)
+            LogFault(segment.name, *damage)
             for damage in checked.damages
             if damage.missing or damage.line + damage.lines not in checked.notable  # else a killed writer's
         ]
-        for _, (number, *_) in memories:
-            if number not in codes and (code := _code(checked, number)) is not None:
+        for _, (number, *_) in witnesses:
+            if number not in codes and (code := _find_mac_before(checked, number)) is not None:
                 codes[number] = code
     pruned = max((int(note.members["to"]) for note in notes if note.op == "pruned"), default=0)
     # a prune may be under way, or was killed: then not all of those are gone yet
     faults = [fault for fault in faults if not (fault.missing and fault.first + fault.missing <= pruned)]
     for note in notes:
         if note.op == "replaced":
-            faults.append(_replaced(note.members["by"], note.number, note.members["records"]))
-    for by, (number, code, _) in memories:
+            faults.append(_make_mismatch_fault(note.members["by"], note.number, note.members["records"]))
+    for by, (number, code, _) in witnesses:
         if codes.get(number) != code and number > pruned:
-            faults.append(_replaced(by, end, number))
+            faults.append(_make_mismatch_fault(by, end, number))
     known = {tuple(each) for note in accepted.values() for each in note.members["faults"]}
-    left = [fault for fault in faults if _plain(fault) not in known]
-    best = max(memories[1:], key=lambda one: one.anchor.number, default=None)
+    left = [fault for fault in faults if _normalize_fault(fault) not in known]
+    best = max(witnesses[1:], key=lambda one: one.anchor.number, default=None)
     return LogVerdict(
         records, end, left, None if left else best, {}, notes, [fault for fault in faults if fault not in left]
     )
 
 
-def accept(operations: ChainedOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
+def accept(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
     """Record the log's present faults as known: later checks report only others.
 
     Returns:
@@ -175,15 +178,15 @@ def accept(operations: ChainedOperations, directory: str, state: LogState) -> Fl
         StoreError: the store, or the log, cannot be read or written.
     """
     verdict = yield from verify(operations, directory, state)
-    log = Log(directory)
+    log = AuditLog(directory)
     try:
         for _ in range(_ROUNDS):
             if not verdict.faults:
                 break
-            writer = yield from log.hold()
+            writer = yield from log.acquire()
             try:
-                found = [list(_plain(fault)) for fault in verdict.faults]
-                state = log.append(writer, writer.state() or state, [drafted(_ACCEPTED, {"faults": found})])
+                found = [list(_normalize_fault(fault)) for fault in verdict.faults]
+                state = log.append(writer, writer.state() or state, [draft_record(_ACCEPTED, {"faults": found})])
             finally:
                 log.release()
             verdict = yield from verify(operations, directory, state)
@@ -192,22 +195,22 @@ def accept(operations: ChainedOperations, directory: str, state: LogState) -> Fl
     return verdict
 
 
-def _plain(fault: Fault) -> tuple[object, ...]:
+def _normalize_fault(fault: LogFault) -> tuple[object, ...]:
     """A fault as it is recorded: the same before and after its file is compressed."""
-    return (fault.where.removesuffix(PACKED), *fault[1:])
+    return (fault.where.removesuffix(COMPRESSED_SUFFIX), *fault[1:])
 
 
-def _is_whole(note: Record, checked: CheckedSegment) -> bool:
+def _is_authentic(note: LogRecord, checked: CheckedSegment) -> bool:
     """Whether a record is one, and not only a line that looks so."""
-    return any(number_of(line) == note.number for line in checked.whole)
+    return any(peek_number(line) == note.number for line in checked.whole)
 
 
-def _replaced(by: str, end: int, number: int) -> Fault:
+def _make_mismatch_fault(by: str, end: int, number: int) -> LogFault:
     """The fault that ``by`` remembers ``number`` records, and the log has others, or only ``end``."""
-    return Fault(by, 0, 0, min(end, number - 1), max(1, number - end))
+    return LogFault(by, 0, 0, min(end, number - 1), max(1, number - end))
 
 
-def _code(checked: CheckedSegment, number: int) -> bytes | None:
+def _find_mac_before(checked: CheckedSegment, number: int) -> bytes | None:
     """The code of the last record before this number; ``None`` if it is not in this segment."""
     if checked.place.step.number <= number:
         return checked.place.before if checked.place.step.number == number and checked.whole else None

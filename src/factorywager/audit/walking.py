@@ -1,4 +1,4 @@
-"""`walk`: check the segments of a log in order; if many were never checked, several at once.
+"""`check_segments`: check the segments of a log in order; if many were never checked, several at once.
 
 A segment contains the place where it begins, so it can be checked before those in front of it.  Afterwards that place
 is compared with their end.
@@ -14,17 +14,19 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NoReturn
 
-from .checks import Checks, WholeSegment, whole_of
-from .format.checking import CheckedSegment, RecordPlace, check
-from .format.ratchet import RatchetStep, first
-from .format.record import NO_CODE, number_of
-from .segments import Segment, beginning, segments, unpacked
-from .writing import look
+from .checks import IntactSegment, VerifiedSegments, summarize_intact
+from .format.checking import CheckedSegment, RecordPosition, check_segment
+from .format.ratchet import RatchetStep, first_step
+from .format.record import NO_CODE, peek_number
+from .segments import Segment, decompress_segment, find_segment_start, list_segments
+from .writing import read_log_state
 
-_FEW: Final = 1 << 25  # bytes that one process checks in less time than it takes to start others and to hear of them
+_PARALLEL_THRESHOLD: Final = (
+    1 << 25
+)  # bytes that one process checks in less time than it takes to start others and to hear of them
 
 
-def walk(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:
+def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:
     """Check one segment after the other; of those that were whole before, only that the bytes are the same.
 
     Args:
@@ -35,26 +37,28 @@ def walk(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]
     """
 
     def limit() -> int:  # asked after the data was read: no record there has a higher number
-        state = look(directory)
+        state = read_log_state(directory)
         return 0 if state is None else state.step.number
 
-    start, checks = first(seed), Checks(directory, seed)
-    parts = segments(directory)
+    start, checks = first_step(seed), VerifiedSegments(directory, seed)
+    parts = list_segments(directory)
     new = [part for part in parts if not checks.knows(part.name)]
-    found = _side_by_side(new, start, limit()) if sum(part.size for part in new) > _FEW else {}
-    place = RecordPlace(start, NO_CODE)
+    found = _check_in_parallel(new, start, limit()) if sum(part.size for part in new) > _PARALLEL_THRESHOLD else {}
+    place = RecordPosition(start, NO_CODE)
     for part in parts:
         whole = found.get(part.name)
-        if whole is not None and whole.begins(place):
-            checked = checks.take(part.name, whole, place, part.data)
+        if whole is not None and whole.begins_at(place):
+            checked = checks.add_verified(part.name, whole, place, part.data)
         else:
-            checked = checks.check(part.name, part.raw(), unpacked if part.is_packed else None, place, limit)
+            checked = checks.check(
+                part.name, part.raw(), decompress_segment if part.is_compressed else None, place, limit
+            )
         yield part, checked
         place = checked.place
     checks.save()
 
 
-def _side_by_side(parts: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, WholeSegment]:
+def _check_in_parallel(parts: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, IntactSegment]:
     """The segments that are whole; each core checks its share.
 
     The share of a process that was killed is missing, and is checked afterwards.
@@ -66,10 +70,10 @@ def _side_by_side(parts: Sequence[Segment], start: RatchetStep, limit: int) -> M
     if count < 2:
         return {}
     shares = [parts[len(parts) * at // count : len(parts) * (at + 1) // count] for at in range(count)]
-    helpers: list[_Helper] = []
+    helpers: list[_CheckWorker] = []
     try:
         for share in shares[1:]:
-            helpers.append(_Helper(share, start, limit))
+            helpers.append(_CheckWorker(share, start, limit))
         found = _check(shares[0], start, limit)
         for helper in helpers:
             found.update(helper.found())
@@ -81,11 +85,11 @@ def _side_by_side(parts: Sequence[Segment], start: RatchetStep, limit: int) -> M
             helper.end()
 
 
-class _Helper:
+class _CheckWorker:
     """A forked process that checks a share."""
 
     def __init__(self, share: Sequence[Segment], start: RatchetStep, limit: int) -> None:
-        from ..transports.supervision.child import forked
+        from ..transports.supervision.child import fork_child
 
         self._read, write = os.pipe()
 
@@ -95,16 +99,16 @@ class _Helper:
             os._exit(0)
 
         try:
-            self._pid = forked(work)
+            self._pid = fork_child(work)
         except BaseException:
             os.close(self._read)
             raise
         finally:
             os.close(write)
 
-    def found(self) -> dict[str, WholeSegment]:
+    def found(self) -> dict[str, IntactSegment]:
         with os.fdopen(self._read, closefd=False) as pipe, suppress(ValueError):  # of one that was killed, half of it
-            return {name: WholeSegment(*each) for name, each in json.load(pipe).items()}
+            return {name: IntactSegment(*each) for name, each in json.load(pipe).items()}
         return {}
 
     def end(self) -> None:
@@ -114,7 +118,7 @@ class _Helper:
         os.waitpid(self._pid, 0)
 
 
-def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, WholeSegment]:
+def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, IntactSegment]:
     """Those of the segments that are whole, if they begin where they claim.
 
     Args:
@@ -124,12 +128,12 @@ def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str,
     found = {}
     for part in parts:
         raw = part.raw()
-        data = unpacked(raw) if part.is_packed else raw
-        number = number_of(data)
-        place = beginning(data, step) if number is not None and step.number <= number < limit else None
+        data = decompress_segment(raw) if part.is_compressed else raw
+        number = peek_number(data)
+        place = find_segment_start(data, step) if number is not None and step.number <= number < limit else None
         if place is not None:
-            checked = check(data, place, limit)
+            checked = check_segment(data, place, limit)
             step = checked.place.step
             if not checked.damages and not checked.notable:
-                found[part.name] = whole_of(raw, place, checked.place)
+                found[part.name] = summarize_intact(raw, place, checked.place)
     return found

@@ -1,4 +1,4 @@
-"""`Writer`: the files of an audit log, while this process holds their lock.
+"""`LogWriter`: the files of an audit log, while this process holds their lock.
 
 ::
 
@@ -18,15 +18,15 @@ from time import time_ns
 from typing import Final
 
 from ..errors import CorruptError
-from ..transports.files.descriptor import Failures
+from ..transports.files.descriptor import FileErrors
 from ..transports.files.private import read_private
 from ..transports.files.shared import SharedFile
-from .format.ratchet import after
-from .format.record import CODE, RecordDraft, drafted, line, whole
-from .format.state import CLEAR, FORMAT, STATE_BYTES, LogState, decode, encode
+from .format.ratchet import next_step
+from .format.record import CODE, RecordDraft, draft_record, encode_record, verify_lines
+from .format.state import CLEAR_NAMES, FORMAT, STATE_BYTES, LogState, decode, encode
 
 STORE: Final = "audit log"  # as errors name it
-FAILURES: Final = Failures(STORE)
+FAILURES: Final = FileErrors(STORE)
 
 _TRIES: Final = 10  # to read a state that is being written
 _SEGMENT_BYTES: Final = 1 << 24
@@ -37,7 +37,7 @@ def segment_name(number: int) -> str:
     return f"{number:08d}{_SEGMENT}"
 
 
-def look(directory: str) -> LogState | None:
+def read_log_state(directory: str) -> LogState | None:
     """The state of a log, for readers: takes no lock, and makes no file.
 
     Returns:
@@ -55,10 +55,10 @@ def look(directory: str) -> LogState | None:
         state = decode(bytes(block))
         if state is not None:
             return state
-    raise damaged(directory)
+    raise make_damaged_state_error(directory)
 
 
-def damaged(directory: str) -> CorruptError:
+def make_damaged_state_error(directory: str) -> CorruptError:
     """The error for a damaged state."""
     return CorruptError(
         f"cannot write to the audit log: {directory}{os.sep}state is damaged",
@@ -67,7 +67,7 @@ def damaged(directory: str) -> CorruptError:
     )
 
 
-class Writer:
+class LogWriter:
     """The open files of a log.
 
     Args:
@@ -75,7 +75,7 @@ class Writer:
 
     Attributes:
         introduced: the number of the last segment that contains a description of this process.
-        kernel: gives the kernel an anchor to remember (`anchors.kernel`).
+        kernel: gives the kernel an anchor to remember (`anchors.make_kernel_writer`).
 
     Raises:
         CorruptError: the state is damaged.
@@ -91,7 +91,7 @@ class Writer:
         self.kernel: Callable[[bytes], None] = lambda anchor: None
         self._last: LogState | None = None  # if the files are as this process has left them
 
-    def look(self) -> bool:
+    def refresh(self) -> bool:
         """Look for changes by other processes, which cannot write now; returns whether the log still exists.
 
         A process that changes the state writes a record too.  The exception is an anchor in a store: if it is missed
@@ -105,8 +105,8 @@ class Writer:
         return True
 
     @property
-    def alone(self) -> bool:
-        """Whether no other process has written since this one did, as far as `look` has found."""
+    def is_sole_writer(self) -> bool:
+        """Whether no other process has written since this one did, as far as `read_log_state` has found."""
         return self._last is not None
 
     def state(self) -> LogState | None:
@@ -116,7 +116,7 @@ class Writer:
         block = self._state.read(STATE_BYTES)
         state = decode(block)
         if state is None and block:
-            raise damaged(self._directory)
+            raise make_damaged_state_error(self._directory)
         return state
 
     def has_records(self) -> bool:
@@ -134,13 +134,13 @@ class Writer:
             who: refers to this process, whose description comes first, once in each segment.
         """
         if state is not self._last:
-            state = self._whole(state)
+            state = self._recover_tail(state)
         if state.size >= _SEGMENT_BYTES:  # one that was killed here may have begun the next segment
-            state = self._whole(state._replace(segment=state.segment + 1, size=0))
+            state = self._recover_tail(state._replace(segment=state.segment + 1, size=0))
         if self.introduced != state.segment:
-            from .identity import identity
+            from .identity import describe_process
 
-            drafts = [drafted("who", {"who": who, **identity()}), *drafts]
+            drafts = [draft_record("who", {"who": who, **describe_process()}), *drafts]
         state = self._put(state, drafts)
         self.introduced = state.segment
         return state
@@ -157,9 +157,9 @@ class Writer:
 
     # --- within -------------------------------------------------------------------------------
 
-    def _whole(self, state: LogState) -> LogState:
+    def _recover_tail(self, state: LogState) -> LogState:
         """The state with the records that another writer has written, and could not note in it."""
-        file, size = self._file(state)
+        file, size = self._open_segment(state)
         if size == state.size and size:
             return state
         if size == state.size:
@@ -168,32 +168,32 @@ class Writer:
         notes: list[RecordDraft] = []
         if size < state.size:
             text = b"\n" * (size > 0 and file.read(1, size - 1) != b"\n")
-            notes = [drafted("lost", {"bytes": state.size - size, "after": state.before.decode()})]
+            notes = [draft_record("lost", {"bytes": state.size - size, "after": state.before.decode()})]
         else:
             rest = file.read(size - state.size, state.size)
             *lines, end = rest.split(b"\n")
-            good, step, before = whole(lines, 0, state.step, state.before)
+            good, step, before = verify_lines(lines, 0, state.step, state.before)
             state = state._replace(step=step, before=before)
             rest = b"\n".join([*lines[good:], end])
             if rest:
                 text = b"\n" * (not rest.endswith(b"\n"))
-                notes = [drafted("torn", {"bytes": len(rest) + len(text), "after": before.decode()})]
+                notes = [draft_record("torn", {"bytes": len(rest) + len(text), "after": before.decode()})]
         return self._put(state._replace(size=size), notes, text)
 
     def _put(self, state: LogState, drafts: Sequence[RecordDraft], text: bytes = b"") -> LogState:
-        """Write records at the end of the segment, which `_file` has opened.
+        """Write records at the end of the segment, which `_open_segment` has opened.
 
         Args:
             text: comes before them.
         """
         assert self._segment is not None
         log, step, before, segment, size, anchored, anchored_at, switches, store = state
-        time, clear = time_ns() // 1000, switches & CLEAR != 0
+        time, clear = time_ns() // 1000, switches & CLEAR_NAMES != 0
         for draft in drafts:
-            made = line(draft, step, before, time, clear=clear)
-            before = made[CODE]
-            step = after(step)
-            text += made + b"\n"
+            encoded = encode_record(draft, step, before, time, clear=clear)
+            before = encoded[CODE]
+            step = next_step(step)
+            text += encoded + b"\n"
         self._segment.write(text, size)
         size += len(text)
         state = LogState(log, step, before, segment, size, anchored, anchored_at, switches, store)
@@ -201,7 +201,7 @@ class Writer:
         self._last = state
         return state
 
-    def _file(self, state: LogState) -> tuple[SharedFile, int]:
+    def _open_segment(self, state: LogState) -> tuple[SharedFile, int]:
         """The segment that is written now, and its size."""
         if self._segment is not None and self._number == state.segment:
             size = self._segment.size
@@ -217,4 +217,4 @@ class Writer:
 def _head(state: LogState) -> RecordDraft:
     """The first record of a segment."""
     members = {"log": state.log, "segment": state.segment, "after": state.before.decode(), "format": FORMAT}
-    return drafted("head", members)
+    return draft_record("head", members)

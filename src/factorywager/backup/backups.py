@@ -15,39 +15,39 @@ from zlib import crc32
 from ..errors import StoreError, UnavailableError
 from ..model.home import default_home, records_home
 from ..transports.files.private import create_private, discard, make_directory, read_private
-from .deletions import ROOM
+from .deletions import RECORDS_DIRECTORY
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
 _DAY: Final = timedelta(days=1)
 
 
-def note(store: str) -> None:
+def record_backup(store: str) -> None:
     """Write down that a store has just been backed up.
 
     Raises:
         StoreError, OSError: that cannot be written down.
     """
-    os.utime(_make(store, b""))
+    os.utime(_ensure_file(store, b""))
 
 
-def identify() -> None:
+def ensure_identity() -> None:
     """Create the random ID that `read_identity` returns, unless it exists or the home is not writable."""
     with suppress(StoreError, OSError):
-        _make(_IDENTITY, os.urandom(_IDENTITY_BYTES))
+        _ensure_file(_IDENTITY, os.urandom(_IDENTITY_BYTES))
 
 
-def identity() -> bytes:
+def read_identity() -> bytes:
     """Return the random ID that tells this home's backups from others; see `ensure_identity`."""
     found = bytearray(_IDENTITY_BYTES)
     with suppress(StoreError):
-        read_private(records_home(ROOM, _IDENTITY), memoryview(found))
+        read_private(records_home(RECORDS_DIRECTORY, _IDENTITY), memoryview(found))
     return bytes(found)
 
 
-def _make(name: str, content: bytes) -> str:
+def _ensure_file(name: str, content: bytes) -> str:
     """The path of a file, which is made unless it is there."""
-    path = records_home(ROOM, name)
+    path = records_home(RECORDS_DIRECTORY, name)
     for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
         make_directory(directory)
     with suppress(FileExistsError):
@@ -61,24 +61,24 @@ def latest(store: str) -> datetime | None:
     .. versionadded:: 1.4
     """
     try:
-        made = datetime.fromtimestamp(os.stat(records_home(ROOM, store)).st_mtime, UTC)
+        made = datetime.fromtimestamp(os.stat(records_home(RECORDS_DIRECTORY, store)).st_mtime, UTC)
     except (OSError, UnavailableError):
         return None
     return None if made > datetime.now(UTC) + _DAY else made
 
 
-_UNSUITED: Final = re.compile(r"[^A-Za-z0-9]+")
+_UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")
 
 
 def new_name(store: str) -> str:
     """The name of a backup that is made now: ``laptop-vault-5d2c-2026-11-02-093000-125.age``, in UTC."""
     now = datetime.now(UTC)
-    return f"{_beginning(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
+    return f"{_build_name_prefix(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
 
 
 def remove_unfinished(folder: str, store: str) -> None:
     """Remove the temporary files of this computer's killed backups.  A recent one may belong to a running backup."""
-    ours = re.compile(re.escape(_beginning(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age\.[0-9a-f]{16}")
+    ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age\.[0-9a-f]{16}")
     before = (datetime.now(UTC) - timedelta(hours=1)).timestamp()
     for name in filter(ours.fullmatch, os.listdir(folder)):
         with suppress(OSError):
@@ -92,40 +92,40 @@ def list_newest_first(folder: str, store: str, made: str) -> list[str]:
     Args:
         made: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
     """
-    ours = re.compile(re.escape(_beginning(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
+    ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
     found = [name for name in os.listdir(folder) if ours.fullmatch(name)]
     return sorted(found, key=lambda name: (name <= made, name), reverse=True)
 
 
-def note_spared(store: str, folder: str, name: str | None) -> None:
+def record_spared(store: str, folder: str, name: str | None) -> None:
     """Record for `status` which backup in a folder has entries that have vanished since, or that none has.
 
     Raises:
         StoreError, OSError: that cannot be recorded.
     """
     if name is not None or os.path.dirname(find_spared(store) or "") == folder:
-        discard(records_home(ROOM, f"{store}.spared"))
+        discard(records_home(RECORDS_DIRECTORY, f"{store}.spared"))
     if name is not None:
-        _make(f"{store}.spared", os.fsencode(os.path.join(folder, name)))
+        _ensure_file(f"{store}.spared", os.fsencode(os.path.join(folder, name)))
 
 
 def find_spared(store: str) -> str | None:
-    """The path that `note_spared` recorded, while that backup exists."""
+    """The path that `record_spared` recorded, while that backup exists."""
     try:
-        with open(records_home(ROOM, f"{store}.spared"), "rb") as file:
+        with open(records_home(RECORDS_DIRECTORY, f"{store}.spared"), "rb") as file:
             path = os.fsdecode(file.read())
     except (OSError, UnavailableError):
         return None
     return path if os.path.isfile(path) else None
 
 
-def _beginning(store: str) -> str:
+def _build_name_prefix(store: str) -> str:
     """The common beginning of a store's backups: the computer, the store, and a digest of the user's directory.
 
-    Two computers of one name may save into one folder, so the digest includes the home's `identity`.
+    Two computers of one name may save into one folder, so the digest includes the home's `read_identity`.
     """
     from platform import node  # `status` needs only the time
 
-    computer = _UNSUITED.sub("-", node()).strip("-") or "computer"
-    own = crc32(os.fsencode(default_home()) + identity()) & 0xFFFF
-    return f"{computer}-{_UNSUITED.sub('-', store)}-{own:04x}-"
+    computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
+    own = crc32(os.fsencode(default_home()) + read_identity()) & 0xFFFF
+    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{own:04x}-"

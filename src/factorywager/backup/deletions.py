@@ -12,7 +12,7 @@ from ..model import Ref
 from ..model.home import records_home
 from ..transports.files.private import create_private, discard, make_directory
 
-ROOM: Final = "backups"
+RECORDS_DIRECTORY: Final = "backups"
 
 
 def hash_name(store: str, ref: Ref) -> str:
@@ -25,8 +25,8 @@ def hash_name(store: str, ref: Ref) -> str:
 def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
     """Record these entries, each with its store's name, if this computer has made backups into a folder."""
     with suppress(StoreError, OSError):  # at worst, a backup is kept longer
-        if os.path.isdir(records_home(ROOM, "indexes")):
-            directory = records_home(ROOM, "deleted")
+        if os.path.isdir(records_home(RECORDS_DIRECTORY, "indexes")):
+            directory = records_home(RECORDS_DIRECTORY, "deleted")
             make_directory(directory)
             for store, ref in entries:
                 discard(path := os.path.join(directory, hash_name(store, ref)))
@@ -36,6 +36,6 @@ def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
 def was_deleted(name_hash: str, since: float) -> bool:
     """Whether a command has deleted an entry at or after a time, in seconds since the epoch."""
     try:
-        return os.path.getmtime(os.path.join(records_home(ROOM, "deleted"), name_hash)) >= since
+        return os.path.getmtime(os.path.join(records_home(RECORDS_DIRECTORY, "deleted"), name_hash)) >= since
     except (StoreError, OSError):
         return False

@@ -21,15 +21,15 @@ from ..errors import (
     StorageFullError,
 )
 from ..formats.age.armor import remove_armor
-from ..formats.age.file import LONGEST_HEADER, Sealing, contents, key_of, stanzas
+from ..formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
 from ..formats.age.keys import DeviceIdentity, Identity, Recipient, Stanza
-from ..transports.files.descriptor import Failures, read_at
+from ..transports.files.descriptor import FileErrors, read_at
 from ..transports.files.private import write_all
-from ..transports.files.reading import FileKind, open_named
-from ..transports.files.writing import emerging, rehearse_over, settle
-from .lines import Head, Piece, decoded
+from ..transports.files.reading import FileKind, open_user_file
+from ..transports.files.writing import check_can_write, flush_and_drop_cache, open_atomic
+from .lines import BackupHeader, BackupItem, decode_backup
 
-_FAILURES: Final = Failures(
+_FAILURES: Final = FileErrors(
     hints={
         AccessDeniedError: "choose a directory that you can write to",
         StorageFullError: "free some space or choose another disk; no partial file was left behind",
@@ -37,12 +37,12 @@ _FAILURES: Final = Failures(
         PlatformError: "choose another disk",
     }
 )
-_KIND: Final = FileKind("a backup", 1 << 62, _FAILURES)
-_PIECE: Final = 1 << 16  # bytes that are read at once
-_ANOTHER: Final = "try another copy of the file, or an earlier backup"
+_BACKUP_FILE: Final = FileKind("a backup", 1 << 62, _FAILURES)
+_CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once
+_OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
 
 
-def save(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
+def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
     """Write a backup, read it back from the disk and compare; then it gets its name.
 
     Returns:
@@ -53,41 +53,41 @@ def save(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, 
         NotFoundError: there is no such folder.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
     """
-    written, sealing = blake2b(), Sealing(recipients)
+    written, sealing = blake2b(), AgeEncryptor(recipients)
     try:
-        with emerging(path, 0o600, _FAILURES, over=over, is_encrypted=True) as descriptor:
+        with open_atomic(path, 0o600, _FAILURES, over=over, is_encrypted=True) as descriptor:
             write_all(descriptor, sealing.header)
             for line in lines:
                 written.update(line)
                 for piece in sealing.add(line):
                     write_all(descriptor, piece)
             write_all(descriptor, sealing.end())
-            settle(descriptor)
-            _compare(descriptor, sealing, written.digest(), path)
+            flush_and_drop_cache(descriptor)
+            _verify_written(descriptor, sealing, written.digest(), path)
             return os.fstat(descriptor).st_size
     except ConflictError:
-        raise _there(path) from None
+        raise _exists_error(path) from None
 
 
-def rehearse(path: str, *, over: bool) -> None:
+def check_backup_path(path: str, *, over: bool) -> None:
     """Raise the errors that `write_backup` would raise for this path, before the user is prompted."""
     folder = os.path.dirname(path) or os.curdir
     if not os.path.isdir(folder):
         raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")
     if os.path.lexists(path) and not over:
-        raise _there(path)
-    rehearse_over(path, _FAILURES)
+        raise _exists_error(path)
+    check_can_write(path, _FAILURES)
 
 
-def _there(path: str) -> ConflictError:
+def _exists_error(path: str) -> ConflictError:
     return ConflictError(f"{path} already exists", hint="choose another name, or pass --force to overwrite it")
 
 
-def _compare(descriptor: int, sealing: Sealing, digest: bytes, path: str) -> None:
+def _verify_written(descriptor: int, sealing: AgeEncryptor, digest: bytes, path: str) -> None:
     found = blake2b()
     try:
         is_same = read_at(descriptor, len(sealing.header), 0) == sealing.header
-        for piece in contents(_reader(descriptor, stanzas(sealing.header)[1]), sealing.key):
+        for piece in decrypt_chunks(_make_reader(descriptor, parse_header(sealing.header)[1]), sealing.key):
             found.update(piece)
     except CorruptError:
         is_same = False
@@ -109,27 +109,29 @@ class Backup:
         self._descriptor = descriptor
         self._key = key
         self._begin = begin
-        self.head: Head = next(self._decoded())  # type: ignore[assignment]
+        self.head: BackupHeader = next(self._decode())  # type: ignore[assignment]
 
-    def pieces(self) -> Iterator[Piece]:
+    def read_items(self) -> Iterator[BackupItem]:
         """Everything in it, one after the other.
 
         Raises:
             CorruptError: something is damaged, or its end is missing.
         """
-        decoded = self._decoded()
+        decoded = self._decode()
         next(decoded)
         yield from decoded  # type: ignore[misc]
 
-    def _decoded(self) -> Iterator[Head | Piece]:
+    def _decode(self) -> Iterator[BackupHeader | BackupItem]:
         try:
-            yield from decoded(_lines(contents(_reader(self._descriptor, self._begin), self._key)))
+            yield from decode_backup(
+                _split_lines(decrypt_chunks(_make_reader(self._descriptor, self._begin), self._key))
+            )
         except CorruptError as error:
-            raise _unusable(self._path, error) from None
+            raise _corrupt_backup_error(self._path, error) from None
 
 
 @contextmanager
-def opened(
+def open_backup(
     path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity | DeviceIdentity]]
 ) -> Iterator[Backup]:
     """A backup, open for reading.
@@ -142,34 +144,34 @@ def opened(
         AuthenticationError: none of these opens it.
         CorruptError: it is no backup, or is damaged.
     """
-    descriptor = open_named(path, _KIND)
+    descriptor = open_user_file(path, _BACKUP_FILE)
     try:
         try:
-            header = _reader(descriptor, 0)(LONGEST_HEADER)
-            found, begin = stanzas(header)
-            key = key_of(header, identities(found))
+            header = _make_reader(descriptor, 0)(MAX_HEADER_SIZE)
+            found, begin = parse_header(header)
+            key = unwrap_file_key(header, identities(found))
         except CorruptError as error:
-            raise _unusable(path, error) from None
+            raise _corrupt_backup_error(path, error) from None
         except AuthenticationError as error:
             if error.hint is not None:  # of the recovery sheets, or of the file with the key
                 raise
             what = "passphrase" if found[0].arguments[0] == "scrypt" else "key"
             raise AuthenticationError(
                 f"cannot decrypt {path} with this {what}",
-                hint=f"use the {what} that the backup was made with; if this is it, {_ANOTHER}",
+                hint=f"use the {what} that the backup was made with; if this is it, {_OTHER_COPY_HINT}",
             ) from None
         yield Backup(path, descriptor, key, begin)
     finally:
         os.close(descriptor)
 
 
-def _unusable(path: str, error: CorruptError) -> CorruptError:
-    return CorruptError(f"cannot restore {path}: {error.message}", hint=_ANOTHER)
+def _corrupt_backup_error(path: str, error: CorruptError) -> CorruptError:
+    return CorruptError(f"cannot restore {path}: {error.message}", hint=_OTHER_COPY_HINT)
 
 
-def _reader(descriptor: int, at: int) -> Callable[[int], bytes]:
+def _make_reader(descriptor: int, at: int) -> Callable[[int], bytes]:
     """Reads on from an offset in the file's binary form; only at the end it returns less than was asked for."""
-    pieces, buffer = remove_armor(_read_pieces(descriptor)), bytearray()
+    pieces, buffer = remove_armor(_read_chunks(descriptor)), bytearray()
 
     def read(size: int) -> bytes:
         while len(buffer) < size and (more := next(pieces, b"")):
@@ -182,14 +184,14 @@ def _reader(descriptor: int, at: int) -> Callable[[int], bytes]:
     return read
 
 
-def _read_pieces(descriptor: int) -> Iterator[bytes]:
+def _read_chunks(descriptor: int) -> Iterator[bytes]:
     at = 0
-    while piece := read_at(descriptor, _PIECE, at):
+    while piece := read_at(descriptor, _CHUNK_SIZE, at):
         yield piece
         at += len(piece)
 
 
-def _lines(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def _split_lines(pieces: Iterable[bytes]) -> Iterator[bytes]:
     """Each line, without its end; a last one without an end is left out, and so is missed."""
     begun = bytearray()
     for piece in pieces:

@@ -19,13 +19,13 @@ from ..model.home import user_home
 from ..model.operation import Verb
 from ..model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
 from ..model.secret import is_protected
-from ..project.folders import recorded
+from ..project.folders import list_folder_services
 from ..stores.abilities import Former, Formers, HasFormer
 from ..stores.provider import is_native
-from ..stores.whole import Copies, WholeEntry
-from .lines import BackupEntry, Folder, Piece, is_users
-from .protected import find_exposing_runs, find_protected_refs, get_run
-from .records import ROOMS, RecordKind
+from ..stores.whole import FullEntry, TransfersFullEntries
+from .lines import BackupEntry, BackupFolder, BackupItem, is_user_entry
+from .protected import find_exposing_runs, find_protected_refs, get_run_id
+from .records import RECORD_KINDS, RecordStore
 from .retention import hash_entry
 
 if TYPE_CHECKING:
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
     from ..stores.store import Store, Terms
 
 # Of the program's own services, those whose entries nothing else can replace.
-_OWN: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM, PROTECTION})
+_INCLUDED_RESERVED_SERVICES: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM, PROTECTION})
 
-_AT_ONCE: Final = 100  # entries of a service that are in memory together
+_BATCH_SIZE: Final = 100  # entries of a service that are in memory together
 
 
-class Gathering:
+class BackupCollector:
     """Reads a store, and reports its contents afterwards.
 
     Attributes:
@@ -55,7 +55,7 @@ class Gathering:
         self.runs: Counter[str] = Counter()
         self.lost: list[str] = []
 
-    def pieces(self) -> Iterator[Piece]:
+    def collect_items(self) -> Iterator[BackupItem]:
         """Everything, one after the other.
 
         Raises:
@@ -63,17 +63,17 @@ class Gathering:
             StoreError: it cannot be read.
         """
         store = run(self._operations.serving(self._operations.terms()))
-        for name in ROOMS:
-            yield from self._records(name)
-        for whole in self._copies() if isinstance(store, Copies) else self._reads(store):
-            if is_reserved(whole.ref.service) and whole.ref.service not in _OWN:
+        for name in RECORD_KINDS:
+            yield from self._collect_records(name)
+        for whole in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
+            if is_reserved(whole.ref.service) and whole.ref.service not in _INCLUDED_RESERVED_SERVICES:
                 continue
             if whole.present is None:
                 self.lost.append(f"{whole.ref} cannot be read")
                 continue
             if whole.lost:
                 self.lost.append(f"{whole.lost} previous version{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
-            if is_users(whole.ref):
+            if is_user_entry(whole.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
                 self.hashes.append(hash_entry(store.name, whole.ref, whole.created if store.name == "vault" else None))
@@ -85,18 +85,18 @@ class Gathering:
                 hint="run `fw doctor` to see which store has your secrets, then select it with --store",
             )
         home = user_home()
-        for path, service in recorded():
+        for path, service in list_folder_services():
             is_within = home is not None and path.startswith(f"{home}{os.sep}")
-            yield Folder(f"~{path[len(home or '') :]}" if is_within else path, service)
+            yield BackupFolder(f"~{path[len(home or '') :]}" if is_within else path, service)
 
-    def _records(self, name: str) -> Iterator[Piece]:
-        room = RecordKind(self._operations, name)
+    def _collect_records(self, name: str) -> Iterator[BackupItem]:
+        room = RecordStore(self._operations, name)
         try:
-            wholes: Iterable[WholeEntry] = run(room.snapshot())
+            wholes: Iterable[FullEntry] = run(room.snapshot())
             if name == "integrations" and (wholes := list(wholes)):  # `fw protect` of 1.4.0 left these behind
                 pieces = [BackupEntry(whole, name) for whole in wholes]
                 exposing = find_exposing_runs(pieces, find_protected_refs(self._operations))
-                wholes = [whole for whole in wholes if get_run(whole.ref.name) not in exposing]
+                wholes = [whole for whole in wholes if get_run_id(whole.ref.name) not in exposing]
             for whole in wholes:
                 if whole.present is None:
                     self.lost.append(f"one of the records of {name} cannot be read")
@@ -108,22 +108,22 @@ class Gathering:
         finally:
             room.close()
 
-    def _copies(self) -> Iterator[WholeEntry]:
+    def _snapshot_entries(self) -> Iterator[FullEntry]:
         """The entries of a store that can copy them all at one moment."""
 
-        def snapshot(store: Store, terms: Terms) -> Flow[Iterator[WholeEntry]]:
-            return cast("Copies", store).snapshot(terms)
+        def snapshot(store: Store, terms: Terms) -> Flow[Iterator[FullEntry]]:
+            return cast("TransfersFullEntries", store).snapshot(terms)
 
         return run(self._operations.administer(Verb.BACKUP, snapshot))
 
-    def _reads(self, store: Store) -> Iterator[WholeEntry]:
+    def _read_entries(self, store: Store) -> Iterator[FullEntry]:
         """The entries of any other store, each as it is when it is read."""
         infos = {Ref(info.service, info.name): info for info in run(self._operations.list())}
         for service in sorted({ref.service for ref in infos}):
             every = sorted(ref.name for ref in infos if ref.service == service)
-            for names in (every[at : at + _AT_ONCE] for at in range(0, len(every), _AT_ONCE)):
+            for names in (every[at : at + _BATCH_SIZE] for at in range(0, len(every), _BATCH_SIZE)):
                 found = run(self._operations.get_readable(service, names))
-                former = former_values(self._operations, store, service, names)
+                former = read_previous_versions(self._operations, store, service, names)
                 for name in names:
                     info = infos[Ref(service, name)]
                     value = found.get(name)
@@ -133,10 +133,10 @@ class Gathering:
                     if before and not (before[0].written and before[0].written.timestamp()):
                         before[0] = before[0]._replace(written=info.created)  # when it came, no history was kept
                     present = None if value is None else Former(value, info.modified or info.created)
-                    yield WholeEntry(Ref(service, name), present, before, info.created, info.expires)
+                    yield FullEntry(Ref(service, name), present, before, info.created, info.expires)
 
 
-def _drop_unsafe_versions(whole: WholeEntry) -> WholeEntry:
+def _drop_unsafe_versions(whole: FullEntry) -> FullEntry:
     """Drop the key records of former passphrases, and the plaintext that an interrupted `fw protect` has left."""
     if whole.ref.service == PROTECTION:
         return whole._replace(former=())
@@ -145,7 +145,9 @@ def _drop_unsafe_versions(whole: WholeEntry) -> WholeEntry:
     return whole
 
 
-def former_values(operations: Operations, store: Store, service: str, names: Sequence[str]) -> dict[str, list[Former]]:
+def read_previous_versions(
+    operations: Operations, store: Store, service: str, names: Sequence[str]
+) -> dict[str, list[Former]]:
     """The former values of entries, by name, the oldest first; none of a server's, which keeps them itself."""
     found: dict[str, list[Former]] = {}
     if is_native(store.name) or isinstance(store, HasFormer):

@@ -14,14 +14,14 @@ from ..model.ref import is_reserved
 from ..model.stored_format import StoredFormat
 from ..stores.abilities import Former
 from ..stores.team.identity import IDENTITY
-from ..stores.whole import WholeEntry
+from ..stores.whole import FullEntry
 
 FORMAT: Final = StoredFormat("the backup", 1)
 
-_HEAD: Final = "factorywager-backup"
+_FORMAT_KEY: Final = "factorywager-backup"
 
 
-class Head(NamedTuple):
+class BackupHeader(NamedTuple):
     """The first line of a backup.
 
     Attributes:
@@ -35,7 +35,7 @@ class Head(NamedTuple):
     program: str
 
 
-def is_users(ref: Ref) -> bool:
+def is_user_entry(ref: Ref) -> bool:
     """Whether an entry is its user's, as the key for teams is, and not one of this program's records."""
     return ref == IDENTITY or not is_reserved(ref.service)
 
@@ -47,11 +47,11 @@ class BackupEntry(NamedTuple):
         room: the kind of record, such as ``rotations``; empty for an entry.
     """
 
-    whole: WholeEntry
+    whole: FullEntry
     room: str = ""
 
 
-class Folder(NamedTuple):
+class BackupFolder(NamedTuple):
     """The service assigned to a folder that has no manifest.
 
     Attributes:
@@ -62,39 +62,41 @@ class Folder(NamedTuple):
     service: str
 
 
-Piece: TypeAlias = BackupEntry | Folder
+BackupItem: TypeAlias = BackupEntry | BackupFolder
 
 
-def encoded(head: Head, pieces: Iterable[Piece]) -> Iterator[bytes]:
+def encode_backup(head: BackupHeader, pieces: Iterable[BackupItem]) -> Iterator[bytes]:
     """The lines of a backup."""
-    yield _line({_HEAD: FORMAT.number, **head._asdict(), "made": head.made.isoformat(timespec="microseconds")})
+    yield _encode_line(
+        {_FORMAT_KEY: FORMAT.number, **head._asdict(), "made": head.made.isoformat(timespec="microseconds")}
+    )
     number = 1
     for piece in pieces:
-        for said in _said(piece):
-            yield _line(said)
+        for said in _serialize_item(piece):
+            yield _encode_line(said)
             number += 1
-    yield _line({"lines": number})
+    yield _encode_line({"lines": number})
 
 
-def _said(piece: Piece) -> Iterator[dict[str, Any]]:
-    if isinstance(piece, Folder):
+def _serialize_item(piece: BackupItem) -> Iterator[dict[str, Any]]:
+    if isinstance(piece, BackupFolder):
         yield {"folder": piece.path, "service": piece.service}
         return
     whole, room = piece
     names = {"room": room} if room else {}
     names |= whole.ref._asdict()
     for each in whole.former:
-        yield names | _dates(written=each.written) | _value(each.value)
+        yield names | _encode_dates(written=each.written) | _encode_value(each.value)
     if whole.present is not None:
-        dates = _dates(written=whole.present.written, created=whole.created, expires=whole.expires)
-        yield names | {"current": True} | dates | _value(whole.present.value)
+        dates = _encode_dates(written=whole.present.written, created=whole.created, expires=whole.expires)
+        yield names | {"current": True} | dates | _encode_value(whole.present.value)
 
 
-def _dates(**dates: datetime | None) -> dict[str, str]:
+def _encode_dates(**dates: datetime | None) -> dict[str, str]:
     return {name: date.isoformat(timespec="microseconds") for name, date in dates.items() if date is not None}
 
 
-def _value(value: Secret) -> dict[str, str]:
+def _encode_value(value: Secret) -> dict[str, str]:
     with value.lease() as view:
         try:
             return {"value": str(view, "utf-8")}
@@ -102,11 +104,11 @@ def _value(value: Secret) -> dict[str, str]:
             return {"base64": b64encode(view).decode()}
 
 
-def _line(said: dict[str, Any]) -> bytes:
+def _encode_line(said: dict[str, Any]) -> bytes:
     return json.dumps(said, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
 
 
-def decoded(lines: Iterable[bytes]) -> Iterator[Head | Piece]:
+def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]:
     """The head of a backup, and then its pieces.
 
     Raises:
@@ -118,18 +120,20 @@ def decoded(lines: Iterable[bytes]) -> Iterator[Head | Piece]:
         try:
             said: dict[str, Any] = json.loads(line)
             if not number:
-                FORMAT.checked(said[_HEAD])
-                yield Head(str(said["store"]), datetime.fromisoformat(said["made"]), str(said["program"]))
+                FORMAT.check_version(said[_FORMAT_KEY])
+                yield BackupHeader(str(said["store"]), datetime.fromisoformat(said["made"]), str(said["program"]))
             elif "lines" in said:
                 is_whole = said["lines"] == number
             elif "folder" in said:
-                yield Folder(str(said["folder"]), str(said["service"]))
+                yield BackupFolder(str(said["folder"]), str(said["service"]))
             else:
                 value = Secret(said["value"] if "value" in said else b64decode(said["base64"], validate=True))
-                former.append(Former(value, _date(said, "written")))
+                former.append(Former(value, _decode_date(said, "written")))
                 if said.get("current"):
                     present, ref = former.pop(), Ref.of(said["service"], said["name"])
-                    whole = WholeEntry(ref, present, tuple(former), _date(said, "created"), _date(said, "expires"))
+                    whole = FullEntry(
+                        ref, present, tuple(former), _decode_date(said, "created"), _decode_date(said, "expires")
+                    )
                     former.clear()
                     yield BackupEntry(whole, str(said.get("room", "")))
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
@@ -138,5 +142,5 @@ def decoded(lines: Iterable[bytes]) -> Iterator[Head | Piece]:
         raise CorruptError("the file is truncated")
 
 
-def _date(said: dict[str, Any], name: str) -> datetime | None:
+def _decode_date(said: dict[str, Any], name: str) -> datetime | None:
     return datetime.fromisoformat(said[name]) if name in said else None

@@ -10,12 +10,12 @@ from typing import Final, NamedTuple
 from ..model import Secret
 from ..stores.abilities import Former
 from ..stores.store import VERSIONS_KEPT
-from ..stores.whole import WholeEntry
+from ..stores.whole import FullEntry
 
 _LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
 
 
-class Fate(StrEnum):
+class RestoreOutcome(StrEnum):
     """The outcome of restoring an entry."""
 
     RESTORED = "restored"  # it was absent, or could not be read
@@ -32,11 +32,11 @@ class MergedEntry(NamedTuple):
         whole: its new state; ``None`` if it stays as it is.
     """
 
-    fate: Fate
-    whole: WholeEntry | None
+    fate: RestoreOutcome
+    whole: FullEntry | None
 
 
-def merged(here: WholeEntry | None, there: WholeEntry) -> MergedEntry:
+def merge_entry(here: FullEntry | None, there: FullEntry) -> MergedEntry:
     """Merge the two versions of an entry.
 
     Args:
@@ -45,24 +45,26 @@ def merged(here: WholeEntry | None, there: WholeEntry) -> MergedEntry:
     """
     assert there.present is not None
     if here is None:
-        return MergedEntry(Fate.RESTORED, there)
+        return MergedEntry(RestoreOutcome.RESTORED, there)
     created = min((date for date in (here.created, there.created) if date is not None), default=None)
     if here.present is None:
-        former = _together(here.former, there.former)
-        return MergedEntry(Fate.RESTORED, there._replace(former=former, created=created))
-    age = _compared(here.present.written, there.present.written)
+        former = _merge_versions(here.former, there.former)
+        return MergedEntry(RestoreOutcome.RESTORED, there._replace(former=former, created=created))
+    age = _compare_dates(here.present.written, there.present.written)
     if here.present.value == there.present.value:
         # the later date counts, or a backup from between the two would replace this value
-        return MergedEntry(Fate.SAME, here._replace(present=there.present) if age < 0 else None)
+        return MergedEntry(RestoreOutcome.SAME, here._replace(present=there.present) if age < 0 else None)
     if age < 0:
-        former = _together([*here.former, here.present], there.former)
-        return MergedEntry(Fate.REPLACED, there._replace(former=former, created=created))
-    former = _together(here.former, [*there.former, there.present], but=here.present)
+        former = _merge_versions([*here.former, here.present], there.former)
+        return MergedEntry(RestoreOutcome.REPLACED, there._replace(former=former, created=created))
+    former = _merge_versions(here.former, [*there.former, there.present], but=here.present)
     changed = [*map(id, former)] != [*map(id, here.former)]
-    return MergedEntry(Fate.NEWER if age else Fate.CONFLICT, here._replace(former=former) if changed else None)
+    return MergedEntry(
+        RestoreOutcome.NEWER if age else RestoreOutcome.CONFLICT, here._replace(former=former) if changed else None
+    )
 
 
-def is_superseded(here: WholeEntry, there: WholeEntry) -> bool:
+def is_superseded(here: FullEntry, there: FullEntry) -> bool:
     """Whether the backup has the store's value as a previous version, and the store never had the backup's value."""
     assert here.present is not None
     assert there.present is not None
@@ -70,15 +72,15 @@ def is_superseded(here: WholeEntry, there: WholeEntry) -> bool:
     return not had and any(each.value == here.present.value for each in there.former)
 
 
-def newer(here: WholeEntry | None, there: WholeEntry) -> WholeEntry | None:
+def merge_record(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
     """The same for a record, of which only the latest state counts; ``None`` if it stays as it is."""
     assert there.present is not None
-    if here is None or here.present is None or _compared(here.present.written, there.present.written) < 0:
+    if here is None or here.present is None or _compare_dates(here.present.written, there.present.written) < 0:
         return there._replace(former=())
     return None
 
 
-def _together(own: Sequence[Former], others: Iterable[Former], but: Former | None = None) -> tuple[Former, ...]:
+def _merge_versions(own: Sequence[Former], others: Iterable[Former], but: Former | None = None) -> tuple[Former, ...]:
     """Former values, and those of others that the entry has not had since, by their dates; the oldest go if they are
     too many.
 
@@ -87,21 +89,21 @@ def _together(own: Sequence[Former], others: Iterable[Former], but: Former | Non
     """
     latest: dict[Secret, datetime] = {}
     for each in own if but is None else (*own, but):
-        latest[each.value] = max(_date(each), latest.get(each.value, _LONG_AGO))
+        latest[each.value] = max(_get_date(each), latest.get(each.value, _LONG_AGO))
     more: list[Former] = []
-    for each in sorted(others, key=_date, reverse=True):
-        if latest.get(each.value, _LONG_AGO) < _date(each) or each.value not in latest:
-            latest[each.value] = _date(each)
+    for each in sorted(others, key=_get_date, reverse=True):
+        if latest.get(each.value, _LONG_AGO) < _get_date(each) or each.value not in latest:
+            latest[each.value] = _get_date(each)
             more.append(each)
     # those of others first: of two that are equally old the same one goes every time
-    return tuple(sorted([*reversed(more), *own], key=_date)[1 - VERSIONS_KEPT :])
+    return tuple(sorted([*reversed(more), *own], key=_get_date)[1 - VERSIONS_KEPT :])
 
 
-def _date(former: Former) -> datetime:
+def _get_date(former: Former) -> datetime:
     return former.written or _LONG_AGO
 
 
-def _compared(one: datetime | None, other: datetime | None) -> int:
+def _compare_dates(one: datetime | None, other: datetime | None) -> int:
     """Less than 0 if the first is older, more if it is newer; 0 if that is unknown.
 
     Some stores keep whole seconds only.

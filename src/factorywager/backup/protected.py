@@ -21,15 +21,15 @@ if TYPE_CHECKING:
     from ..model import Secret
     from ..operations import Operations
     from ..protection.keys import KeyRecords
-    from ..stores.whole import WholeEntry
-    from .lines import Piece
+    from ..stores.whole import FullEntry
+    from .lines import BackupItem
 
 
-def is_protected_entry(whole: WholeEntry | None) -> bool:
+def is_protected_entry(whole: FullEntry | None) -> bool:
     return whole is not None and whole.present is not None and is_protected(whole.present.value)
 
 
-def is_reencrypted(whole: WholeEntry, earlier: WholeEntry) -> bool:
+def is_reencrypted(whole: FullEntry, earlier: FullEntry) -> bool:
     """Return whether an entry looks like an earlier one after `fw protect` or `--rekey`, which keep its date."""
     now, then = whole.present, earlier.present
     if now is None or then is None or now.written is None or then.written is None or not is_protected(now.value):
@@ -40,7 +40,7 @@ def is_reencrypted(whole: WholeEntry, earlier: WholeEntry) -> bool:
     return int(now.written.timestamp()) == int(then.written.timestamp())  # some stores keep whole seconds
 
 
-def encrypt_entry(whole: WholeEntry, like: Secret, keys: KeyRecords) -> WholeEntry:
+def encrypt_entry(whole: FullEntry, like: Secret, keys: KeyRecords) -> FullEntry:
     """Return the entry with every version encrypted, to the key of the stored form ``like``."""
 
     def encrypt(each: Former) -> Former:
@@ -52,7 +52,7 @@ def encrypt_entry(whole: WholeEntry, like: Secret, keys: KeyRecords) -> WholeEnt
     return whole._replace(present=whole.present and encrypt(whole.present), former=[*map(encrypt, whole.former)])
 
 
-def find_exposing_runs(pieces: Iterable[Piece], protected: Collection[Ref]) -> set[str]:
+def find_exposing_runs(pieces: Iterable[BackupItem], protected: Collection[Ref]) -> set[str]:
     """Return the IDs of the runs among a backup's pieces that keep a now protected value in plaintext."""
     values: list[bytes] = []
     runs: dict[tuple[str, str], dict[str, bytes]] = {}
@@ -62,7 +62,7 @@ def find_exposing_runs(pieces: Iterable[Piece], protected: Collection[Ref]) -> s
         if piece.room in ("migrations", "rotations", "syncs", "integrations"):
             name = piece.whole.ref.name
             key = "journal" if name.startswith("journal/") else name.partition("/")[2].removeprefix("kept/")
-            runs.setdefault((piece.room, get_run(name)), {})[key] = bytes(present.value.bytes)
+            runs.setdefault((piece.room, get_run_id(name)), {})[key] = bytes(present.value.bytes)
         elif not piece.room and piece.whole.ref in protected:
             values += [
                 bytes(each.value.bytes) for each in (*piece.whole.former, present) if not is_protected(each.value)
@@ -72,7 +72,7 @@ def find_exposing_runs(pieces: Iterable[Piece], protected: Collection[Ref]) -> s
     def is_exposing(room: str, records: Mapping[str, bytes]) -> bool:
         journal = records.get("journal", b"{}")
         if room != "integrations":
-            is_named = any(_is_named(ref, journal) for ref in protected)
+            is_named = any(_is_in_journal(ref, journal) for ref in protected)
         else:
             is_named = any(has_moved_login(json.loads(journal).get("items", ()), records, ref) for ref in protected)
         return ledger.PROTECTED_NAME not in records and (is_named or search.occurs_in(records.values()))
@@ -86,11 +86,11 @@ def find_protected_refs(operations: Operations) -> set[Ref]:
     return {Ref(service, name) for service in services for name in run(operations.find_protected(service))}
 
 
-def get_run(record: str) -> str:
+def get_run_id(record: str) -> str:
     """Return the ID of the run that a record belongs to."""
     return record.removeprefix("journal/").partition("/")[0]
 
 
-def _is_named(ref: Ref, journal: bytes) -> bool:
+def _is_in_journal(ref: Ref, journal: bytes) -> bool:
     # a sync has the service at the end of a longer text
     return json.dumps(ref.name).encode() in journal and json.dumps(ref.service)[1:].encode() in journal

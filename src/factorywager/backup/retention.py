@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..errors import StoreError
 from ..model.home import records_home
 from ..model.stored_format import StoredFormat
-from ..transports.files.private import create_whole, discard, make_directory, remove
+from ..transports.files.private import create_atomically, discard, make_directory, remove
 from . import backups
-from .deletions import ROOM, hash_name, was_deleted
+from .deletions import RECORDS_DIRECTORY, hash_name, was_deleted
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -26,11 +26,13 @@ if TYPE_CHECKING:
 
 FORMAT: Final = StoredFormat("the backup index", 1)
 
-_LARGER: Final = 1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
+_SIZE_MARGIN: Final = (
+    1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
+)
 _GRACE: Final = 90 * 24 * 3600  # seconds; other programs delete entries unrecorded, so backups must not stay forever
 
 
-class Pruning(NamedTuple):
+class PruneResult(NamedTuple):
     """The names of the backups beyond the number to keep.
 
     Attributes:
@@ -51,10 +53,10 @@ def write_index(name: str, hashes: Iterable[str]) -> None:
     with suppress(StoreError, OSError):
         path = _locate_index(name)
         make_directory(os.path.dirname(path))
-        create_whole(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
+        create_atomically(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
 
 
-def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
+def prune(folder: str, store: str, keep: int, made: str) -> PruneResult:
     """Remove this computer's older backups of a store, except the last ones that have a lost entry.
 
     Args:
@@ -76,7 +78,7 @@ def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
             continue
         index = _read_index(name)
         if number >= keep:
-            is_needed = size > largest * _LARGER if index is None else _has_lost_entries(name, index, covered)
+            is_needed = size > largest * _SIZE_MARGIN if index is None else _has_lost_entries(name, index, covered)
             if not is_needed:
                 remove(path)
                 with suppress(StoreError, OSError):
@@ -88,8 +90,8 @@ def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
         covered |= index or set()
         largest = max(largest, size)
     with suppress(StoreError, OSError):
-        backups.note_spared(store, os.path.realpath(folder), spared[0] if spared else None)
-    return Pruning(removed[::-1], spared)
+        backups.record_spared(store, os.path.realpath(folder), spared[0] if spared else None)
+    return PruneResult(removed[::-1], spared)
 
 
 def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
@@ -101,7 +103,7 @@ def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
         made = os.path.getmtime(_locate_index(name))
         if all(was_deleted(entry.partition("-")[0], made) for entry in missing):
             return False
-        create_whole(mark := _locate_mark(name), b"")
+        create_atomically(mark := _locate_mark(name), b"")
         return time.time() - os.path.getmtime(mark) < _GRACE
     except (StoreError, OSError):
         return True
@@ -111,7 +113,7 @@ def _read_index(name: str) -> set[str] | None:
     """The hashes of a backup's entries; ``None`` if it has no usable index."""
     with suppress(StoreError, OSError, ValueError), open(_locate_index(name), encoding="ascii") as file:
         number, *hashes, end = file.read().split()
-        FORMAT.checked(number)
+        FORMAT.check_version(number)
         if end == "end":
             return set(hashes)
     return None
@@ -123,4 +125,4 @@ def _locate_mark(name: str) -> str:
 
 
 def _locate_index(name: str) -> str:
-    return os.path.join(records_home(ROOM, "indexes"), f"{name}.index")
+    return os.path.join(records_home(RECORDS_DIRECTORY, "indexes"), f"{name}.index")

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, AuthenticationError, CanceledError
 from ..formats.age.keys import SECRET_PREFIX, PrivateKey, decode_age_key
-from .sheet_text import Draft, correct_draft, find_sheets
-from .sheets import LENGTH, Sheet, key_of
+from .sheet_text import SheetDraft, correct_draft, find_sheets
+from .sheets import SHEET_LENGTH, Sheet, recover_key
 
 if TYPE_CHECKING:
     from ..cli.session import Session
 
-_TRIES: Final = 3  # for each sheet
-_MOST_EMPTY: Final = 3  # answers in a row; two empty lines separate printed sheets
-_ONLY: Final = "the recovery sheet"
+_MAX_TRIES: Final = 3  # for each sheet
+_MAX_EMPTY_ANSWERS: Final = 3  # answers in a row; two empty lines separate printed sheets
+_SINGLE_SHEET_LABEL: Final = "the recovery sheet"
 
 
 def read_sheet_file(session: Session, text: str, where: str) -> list[PrivateKey]:
@@ -33,9 +33,9 @@ def read_sheet_file(session: Session, text: str, where: str) -> list[PrivateKey]
             keys.append(PrivateKey(decode_age_key(SECRET_PREFIX.lower(), line)))
     for identifier in {sheet.identifier for sheet in sheets}:
         with suppress(AuthenticationError):  # reported below, unless another set is complete
-            keys.append(key_of(sheet for sheet in sheets if sheet.identifier == identifier))
+            keys.append(recover_key(sheet for sheet in sheets if sheet.identifier == identifier))
     if draft is not None:
-        problem = draft.problem.format(f"recovery sheet {draft.ordinal}" if sheets else _ONLY)
+        problem = draft.problem.format(f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
         if not keys:
             raise ArgumentValueError(problem, hint=f"compare {where} with the printed sheet")
         if draft.entered is None:
@@ -43,9 +43,9 @@ def read_sheet_file(session: Session, text: str, where: str) -> list[PrivateKey]
     if not (keys or sheets):
         raise ArgumentValueError(
             f"{where}: no private key or recovery sheet found",
-            hint=f"pass a file with an age or SSH private key, or with the sheet's {LENGTH} words",
+            hint=f"pass a file with an age or SSH private key, or with the sheet's {SHEET_LENGTH} words",
         )
-    return keys or [key_of(sheets)]
+    return keys or [recover_key(sheets)]
 
 
 def prompt_for_sheets(session: Session) -> PrivateKey:
@@ -55,16 +55,16 @@ def prompt_for_sheets(session: Session) -> PrivateKey:
         ArgumentValueError: a sheet was mistyped three times, or left incomplete.
         CanceledError: nothing was entered.
     """
-    entry = _Entry(session)
+    entry = _SheetPrompt(session)
     try:
         while not entry.is_complete:
             entry.ask()
     finally:
         session.prompts.discard_input()  # the last line of a printed sheet is a private key
-    return key_of(entry.sheets.values())
+    return recover_key(entry.sheets.values())
 
 
-class _Entry:
+class _SheetPrompt:
     """The state of the prompt.
 
     Attributes:
@@ -75,10 +75,10 @@ class _Entry:
         self.sheets: dict[int, Sheet] = {}
         self._session = session
         self._text = ""  # entered since the last complete or rejected sheet
-        self._begun: Draft | None = None
-        self._rejected: Draft | None = None
+        self._partial: SheetDraft | None = None
+        self._rejected: SheetDraft | None = None
         self._failures = 0
-        self._empty = _MOST_EMPTY - 1  # an empty first answer cancels
+        self._empty = _MAX_EMPTY_ANSWERS - 1  # an empty first answer cancels
 
     @property
     def is_complete(self) -> bool:
@@ -87,23 +87,23 @@ class _Entry:
     def ask(self) -> None:
         """Read one line, or everything that is pasted at once."""
         question = "Recovery sheet words"
-        if self._begun is not None:
-            question = f"Next words ({self._begun.entered} of {LENGTH} entered)"
+        if self._partial is not None:
+            question = f"Next words ({self._partial.entered} of {SHEET_LENGTH} entered)"
         elif self.sheets and self._rejected is None:
             question = f"Words from another sheet ({self._count_needed()} more needed)"
         try:
             answer = self._session.prompts.read_lines(question)
             self._empty = 0 if answer.strip() else self._empty + 1
-            if self._empty == _MOST_EMPTY:
+            if self._empty == _MAX_EMPTY_ANSWERS:
                 raise CanceledError("no value was entered")
         except CanceledError:
-            if (draft := self._begun or self._rejected) is None:
+            if (draft := self._partial or self._rejected) is None:
                 raise
-            raise ArgumentValueError(draft.problem.format(_ONLY)) from None
-        self._take(answer)
+            raise ArgumentValueError(draft.problem.format(_SINGLE_SHEET_LABEL)) from None
+        self._process_answer(answer)
 
-    def _take(self, answer: str) -> None:
-        corrected = None if self._rejected is None or self._begun else correct_draft(self._rejected, answer)
+    def _process_answer(self, answer: str) -> None:
+        corrected = None if self._rejected is None or self._partial else correct_draft(self._rejected, answer)
         if isinstance(corrected, Sheet):
             sheets, draft = [corrected], None
         elif corrected is not None:
@@ -115,11 +115,11 @@ class _Entry:
             sheets = sheets[len(earlier) :]
         for sheet in sheets:
             self._add(sheet)
-        self._begun = draft if draft is not None and draft.entered is not None else None
-        if self._begun is None and (sheets or draft):
+        self._partial = draft if draft is not None and draft.entered is not None else None
+        if self._partial is None and (sheets or draft):
             self._text = ""
             if draft is not None and not self.is_complete:
-                self._reject(draft, f"recovery sheet {draft.ordinal}" if sheets else _ONLY)
+                self._reject(draft, f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
 
     def _add(self, sheet: Sheet) -> None:
         self._rejected, self._failures = None, 0
@@ -130,9 +130,9 @@ class _Entry:
         else:
             self.sheets[sheet.number] = sheet
 
-    def _reject(self, draft: Draft, name: str) -> None:
+    def _reject(self, draft: SheetDraft, name: str) -> None:
         self._rejected, self._failures = draft, self._failures + 1
-        if self._failures == _TRIES:
+        if self._failures == _MAX_TRIES:
             raise ArgumentValueError(draft.problem.format(name))
         fix = "" if draft.wrong is None else f"`{draft.wrong + 1} WORD` to correct it, or "
         self._session.output.warning(f"{draft.problem.format(name)}; type {fix}the whole sheet again")

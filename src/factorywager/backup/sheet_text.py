@@ -12,21 +12,21 @@ from typing import Final, NamedTuple
 from unicodedata import normalize
 
 from .sheet_words import WORDS
-from .sheets import COLUMNS, LENGTH, Sheet, decode_sheet, is_valid, locate_error
+from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, is_valid, locate_error
 
 _VALUES: Final = {word[:4]: value for value, word in enumerate(WORDS)}  # four letters identify a word
-_THIRD: Final = 0  # the third word of every sheet is the first of the list: there is only one group
+_THIRD_WORD_VALUE: Final = 0  # the third word of every sheet is the first of the list: there is only one group
 
 # Keys and dates, then a number, then a word.
 _TOKEN: Final = re.compile(r"age-secret-key-\S*|age1\w{20,}|[0-9]{4}-[0-9-]+|([0-9]+)|([^\W\d_][^\W_]*)")
 
-_ROWS: Final = LENGTH // COLUMNS
+_ROWS: Final = SHEET_LENGTH // COLUMNS
 # Where each word is if the printed rows are typed from left to right, or the columns from top to bottom.
-_ORDERS: Final = (range(LENGTH), [at % COLUMNS * _ROWS + at // COLUMNS for at in range(LENGTH)])
-_LONGEST_TITLE: Final = 8  # words that may precede a mistyped sheet and look like part of it
+_ORDERS: Final = (range(SHEET_LENGTH), [at % COLUMNS * _ROWS + at // COLUMNS for at in range(SHEET_LENGTH)])
+_MAX_TITLE_WORDS: Final = 8  # words that may precede a mistyped sheet and look like part of it
 
 
-class Word(NamedTuple):
+class SheetWord(NamedTuple):
     """A word of the text.
 
     Attributes:
@@ -42,7 +42,7 @@ class Word(NamedTuple):
     is_prose: bool
 
 
-class Draft(NamedTuple):
+class SheetDraft(NamedTuple):
     """Words that are not yet a valid sheet.
 
     Attributes:
@@ -60,28 +60,28 @@ class Draft(NamedTuple):
     ordinal: int = 1
 
 
-def split_words(text: str) -> list[Word]:
+def split_words(text: str) -> list[SheetWord]:
     """Return the words of a text, with their numbers."""
-    words: list[Word] = []
+    words: list[SheetWord] = []
     for line in normalize("NFKC", text).lower().splitlines():
         found: list[tuple[int | None, int | None]] = []
         number = None
         for digits, letters in _TOKEN.findall(line):
             if letters and letters != "word":  # as in "word 7: …"
                 found.append((_VALUES.get(letters[:4]), number))
-            number = int(digits) if 0 < len(digits) <= 2 and 1 <= int(digits) <= LENGTH else None
+            number = int(digits) if 0 < len(digits) <= 2 and 1 <= int(digits) <= SHEET_LENGTH else None
         other = sum(value is None and number is None for value, number in found)
         is_prose = other > 1 and 2 * sum(value is None for value, _ in found) > len(found)
-        words += [Word(at, *each, is_prose) for at, each in enumerate(found, len(words))]
+        words += [SheetWord(at, *each, is_prose) for at, each in enumerate(found, len(words))]
     return words
 
 
 def has_sheet(text: str) -> bool:
     """Return whether a text has enough words from the list to be meant as a recovery sheet."""
-    return sum(word.value is not None and not word.is_prose for word in split_words(text)) >= LENGTH // 2
+    return sum(word.value is not None and not word.is_prose for word in split_words(text)) >= SHEET_LENGTH // 2
 
 
-def find_sheets(text: str) -> tuple[list[Sheet], Draft | None]:
+def find_sheets(text: str) -> tuple[list[Sheet], SheetDraft | None]:
     """Return the valid sheets in a text, and the first invalid or incomplete one.
 
     Raises:
@@ -89,18 +89,18 @@ def find_sheets(text: str) -> tuple[list[Sheet], Draft | None]:
     """
     words = split_words(text)
     known = [word for word in words if word.value is not None]
-    valid: list[list[Word]] = []
-    used: set[Word] = set()
+    valid: list[list[SheetWord]] = []
+    used: set[SheetWord] = set()
 
-    def take(reading: list[Word]) -> None:
-        if len(reading) == LENGTH and used.isdisjoint(reading) and is_valid([word.value for word in reading]):
+    def take(reading: list[SheetWord]) -> None:
+        if len(reading) == SHEET_LENGTH and used.isdisjoint(reading) and is_valid([word.value for word in reading]):
             valid.append(reading)
             used.update(reading)
 
     for candidates in (known, [word for word in known if not word.is_prose]):
-        for start in range(len(candidates) - LENGTH + 1):
+        for start in range(len(candidates) - SHEET_LENGTH + 1):
             for order in _ORDERS:
-                if candidates[start + order[2]].value == _THIRD:
+                if candidates[start + order[2]].value == _THIRD_WORD_VALUE:
                     take([candidates[start + at] for at in order])
     for group in _group_by_number([word for word in words if word not in used]):
         take([group[number] for number in sorted(group)])
@@ -110,11 +110,11 @@ def find_sheets(text: str) -> tuple[list[Sheet], Draft | None]:
     listed = [word for word in rest if word.value is not None]
     if len(listed) < (COLUMNS if sheets else 1):  # a title
         return sheets, None
-    middle = listed[: LENGTH // 2][-1].at
+    middle = listed[: SHEET_LENGTH // 2][-1].at
     return sheets, _read_draft(rest)._replace(ordinal=1 + sum(span.start < middle for span in spans))
 
 
-def correct_draft(draft: Draft, text: str) -> Draft | Sheet | None:
+def correct_draft(draft: SheetDraft, text: str) -> SheetDraft | Sheet | None:
     """Apply a correction: words with their numbers, or just the word that was reported.
 
     Returns:
@@ -123,7 +123,7 @@ def correct_draft(draft: Draft, text: str) -> Draft | Sheet | None:
     words, values = split_words(text), list(draft.values)
     if len(words) == 1 and words[0].number is None and draft.wrong is not None and words[0].value not in values[:1]:
         words = [words[0]._replace(number=draft.wrong + 1)]
-    if len(values) != LENGTH or not all(word.number for word in words):
+    if len(values) != SHEET_LENGTH or not all(word.number for word in words):
         return None
     for word in words:
         values[(word.number or 0) - 1] = word.value
@@ -132,16 +132,16 @@ def correct_draft(draft: Draft, text: str) -> Draft | Sheet | None:
     return None if values == list(draft.values) or len(words) > 1 else _explain(values)
 
 
-def _group_by_number(words: Sequence[Word]) -> list[dict[int, Word]]:
+def _group_by_number(words: Sequence[SheetWord]) -> list[dict[int, SheetWord]]:
     """Sort numbered words into sheets: the second word with a number belongs to the second sheet."""
-    by_number: dict[int, list[Word]] = {}
+    by_number: dict[int, list[SheetWord]] = {}
     for word in words:
         if word.number is not None and not word.is_prose:
             by_number.setdefault(word.number, []).append(word)
     if len(by_number) <= _ROWS:  # these may be the numbers of rows
         return []
     count = sorted(map(len, by_number.values()))[len(by_number) // 2]
-    groups: list[dict[int, Word]] = [{} for _ in range(count)]
+    groups: list[dict[int, SheetWord]] = [{} for _ in range(count)]
     for number, same in by_number.items():
         # A number that occurs too often is in a title ("20 words"), or its row was typed again.
         kept = same if len(same) <= count else ([word for word in same if word.value is not None] or same)[-count:]
@@ -150,65 +150,69 @@ def _group_by_number(words: Sequence[Word]) -> list[dict[int, Word]]:
     return groups
 
 
-def _read_draft(words: Sequence[Word]) -> Draft:
+def _read_draft(words: Sequence[SheetWord]) -> SheetDraft:
     groups = _group_by_number(words)
     if groups and 2 * sum(word.number is not None for word in words) > len(words):
         group = groups[0]
-        values = [group[number].value if number in group else None for number in range(1, LENGTH + 1)]
-        absent = [at for at in range(LENGTH) if at + 1 not in group]
+        values = [group[number].value if number in group else None for number in range(1, SHEET_LENGTH + 1)]
+        absent = [at for at in range(SHEET_LENGTH) if at + 1 not in group]
         if not absent:
             return _explain(values)
-        is_begun = sum(word.number is not None and word.value is not None for word in words) < LENGTH
-        if len(absent) == 1 and LENGTH in group:
+        is_begun = sum(word.number is not None and word.value is not None for word in words) < SHEET_LENGTH
+        if len(absent) == 1 and SHEET_LENGTH in group:
             is_begun = False
         problem = f"{_name_words(absent)} of {{}} {'are' if absent[1:] else 'is'} missing"
-        return Draft(values, problem, absent[0], len(group) if is_begun else None)
+        return SheetDraft(values, problem, absent[0], len(group) if is_begun else None)
     values = [word.value for word in words]
     for find in (_find_wrong_word, _find_misplaced_word):
-        for start in range(min(_LONGEST_TITLE, len(values))):
+        for start in range(min(_MAX_TITLE_WORDS, len(values))):
             if (draft := next(find(values[start:]), None)) is not None:
                 return draft
     start = next(at for at, value in enumerate(values) if value is not None)
-    if _THIRD in values[2 : _LONGEST_TITLE + 2]:
-        start = values.index(_THIRD, 2) - 2
-    values = values[start : start + LENGTH]
-    if len(values) < LENGTH:
-        return Draft(values, f"{{}} has only {len(values)} of its {LENGTH} words", entered=len(values))
+    if _THIRD_WORD_VALUE in values[2 : _MAX_TITLE_WORDS + 2]:
+        start = values.index(_THIRD_WORD_VALUE, 2) - 2
+    values = values[start : start + SHEET_LENGTH]
+    if len(values) < SHEET_LENGTH:
+        return SheetDraft(values, f"{{}} has only {len(values)} of its {SHEET_LENGTH} words", entered=len(values))
     return _explain(values)
 
 
-def _find_wrong_word(values: Sequence[int | None]) -> Iterator[Draft]:
+def _find_wrong_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
     """Yield the readings in which exactly one word is wrong."""
-    if len(values) >= LENGTH:
+    if len(values) >= SHEET_LENGTH:
         for order in _ORDERS:
             reading = [values[at] for at in order]
             if locate_error(reading) is not None:
                 yield _explain(reading)
 
 
-def _find_misplaced_word(values: Sequence[int | None]) -> Iterator[Draft]:
+def _find_misplaced_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
     """Yield the readings in which one word was skipped or added."""
-    if len(values) >= LENGTH - 1:
-        for at in reversed(range(LENGTH)):
-            reading = [*values[:at], None, *values[at : LENGTH - 1]]
+    if len(values) >= SHEET_LENGTH - 1:
+        for at in reversed(range(SHEET_LENGTH)):
+            reading = [*values[:at], None, *values[at : SHEET_LENGTH - 1]]
             if locate_error(reading) == at:
-                yield Draft(reading, f"word {at + 1} of {{}} is missing", at, at if at == LENGTH - 1 else None)
-    if len(values) > LENGTH:
-        for at in reversed(range(1, LENGTH)):
-            if is_valid([*values[:at], *values[at + 1 : LENGTH + 1]]):
-                yield Draft(values[: LENGTH + 1], f"{{}} has an extra word after word {at}")
+                yield SheetDraft(
+                    reading, f"word {at + 1} of {{}} is missing", at, at if at == SHEET_LENGTH - 1 else None
+                )
+    if len(values) > SHEET_LENGTH:
+        for at in reversed(range(1, SHEET_LENGTH)):
+            if is_valid([*values[:at], *values[at + 1 : SHEET_LENGTH + 1]]):
+                yield SheetDraft(values[: SHEET_LENGTH + 1], f"{{}} has an extra word after word {at}")
 
 
-def _explain(values: Sequence[int | None]) -> Draft:
+def _explain(values: Sequence[int | None]) -> SheetDraft:
     """Say what is wrong with twenty words in the order of the sheet."""
     if unknown := [at for at, value in enumerate(values) if value is None]:
-        return Draft(values, f"{_name_words(unknown)} of {{}} {'are' if unknown[1:] else 'is'} misspelled", unknown[0])
+        return SheetDraft(
+            values, f"{_name_words(unknown)} of {{}} {'are' if unknown[1:] else 'is'} misspelled", unknown[0]
+        )
     if (wrong := locate_error(values)) is not None:
-        return Draft(values, f"word {wrong + 1} of {{}} is wrong", wrong)
-    for at in range(LENGTH - 1):
+        return SheetDraft(values, f"word {wrong + 1} of {{}} is wrong", wrong)
+    for at in range(SHEET_LENGTH - 1):
         if is_valid([*values[:at], values[at + 1], values[at], *values[at + 2 :]]):
-            return Draft(values, f"{_name_words([at, at + 1])} of {{}} are swapped")
-    return Draft(values, "more than one word of {} is wrong")
+            return SheetDraft(values, f"{_name_words([at, at + 1])} of {{}} are swapped")
+    return SheetDraft(values, "more than one word of {} is wrong")
 
 
 def _name_words(indexes: Sequence[int]) -> str:

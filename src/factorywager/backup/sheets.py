@@ -16,18 +16,18 @@ from hashlib import pbkdf2_hmac
 from typing import Final, NamedTuple
 
 from ..errors import ArgumentValueError, AuthenticationError
-from ..formats.age.keys import PrivateKey, derived
+from ..formats.age.keys import PrivateKey, derive_key
 from .sheet_words import WORDS
 
 SECRET_BYTES: Final = 16
-LENGTH: Final = 20  # words
-MOST: Final = 16  # sheets
+SHEET_LENGTH: Final = 20  # words
+MAX_SHEETS: Final = 16  # sheets
 COLUMNS: Final = 4  # of a printed sheet
 
 _BITS: Final = 10  # of a word
 _VALUE_BITS: Final = 130  # 13 words
-_PURPOSE: Final = list(b"shamir_extendable")
-_CHECK: Final = 3  # words
+_CUSTOMIZATION: Final = list(b"shamir_extendable")
+_CHECKSUM_WORDS: Final = 3  # words
 _GENERATOR: Final = (
     0xE0E040, 0x1C1C080, 0x3838100, 0x7070200, 0xE0E0009, 0x1C0C2412, 0x38086C24, 0x3090FC48, 0x21B1F890, 0x3F3F120,
 )  # fmt: skip
@@ -59,28 +59,30 @@ class Sheet(NamedTuple):
         """Twenty words."""
         said = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.needed - 1
         said = said << _VALUE_BITS | int.from_bytes(self.value)
-        data = [said >> _BITS * at & 1023 for at in reversed(range(LENGTH - _CHECK))]
-        check = _polymod([*_PURPOSE, *data, *[0] * _CHECK]) ^ 1
-        return [WORDS[each] for each in (*data, *(check >> _BITS * at & 1023 for at in reversed(range(_CHECK))))]
+        data = [said >> _BITS * at & 1023 for at in reversed(range(SHEET_LENGTH - _CHECKSUM_WORDS))]
+        check = _polymod([*_CUSTOMIZATION, *data, *[0] * _CHECKSUM_WORDS]) ^ 1
+        return [
+            WORDS[each] for each in (*data, *(check >> _BITS * at & 1023 for at in reversed(range(_CHECKSUM_WORDS))))
+        ]
 
 
-def split(secret: bytes, needed: int = 1, count: int = 1) -> list[Sheet]:
+def split_secret(secret: bytes, needed: int = 1, count: int = 1) -> list[Sheet]:
     """Sheets for a secret.
 
     Args:
         needed: how many of them are enough; fewer reveal nothing about it.
     """
-    value = _shuffled(secret, range(_ROUNDS), 0)
+    value = _apply_cipher(secret, range(_ROUNDS), 0)
     shares = {at: os.urandom(SECRET_BYTES) for at in range(needed - 2)}
     if needed > 1:
         filling = os.urandom(SECRET_BYTES - _DIGEST_BYTES)
         known = {**shares, _DIGEST: _digest(filling, value) + filling, _SECRET: value}
-        shares |= {at: _at(at, known) for at in range(len(shares), count)}
+        shares |= {at: _interpolate(at, known) for at in range(len(shares), count)}
     identifier = int.from_bytes(os.urandom(2)) >> 1
     return [Sheet(identifier, 0, at, needed, share) for at, share in (shares or {0: value}).items()]
 
 
-def joined(sheets: Iterable[Sheet]) -> bytes:
+def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
     """The secret.
 
     Raises:
@@ -88,7 +90,7 @@ def joined(sheets: Iterable[Sheet]) -> bytes:
     """
     first, *others = sheets
     if any(each[:2] != first[:2] or each.needed != first.needed for each in others):
-        raise _apart()
+        raise _mismatched_sheets_error()
     value = first.value
     if first.needed > 1:
         shares = {each.number: each.value for each in (first, *others)}
@@ -97,13 +99,13 @@ def joined(sheets: Iterable[Sheet]) -> bytes:
                 f"{left} more recovery {'sheet is' if left == 1 else 'sheets are'} needed",
                 hint=f"provide any {first.needed} different sheets from the set",
             )
-        value, digest = _at(_SECRET, shares), _at(_DIGEST, shares)
+        value, digest = _interpolate(_SECRET, shares), _interpolate(_DIGEST, shares)
         if digest[:_DIGEST_BYTES] != _digest(digest[_DIGEST_BYTES:], value):
-            raise _apart()
-    return _shuffled(value, reversed(range(_ROUNDS)), first.exponent)
+            raise _mismatched_sheets_error()
+    return _apply_cipher(value, reversed(range(_ROUNDS)), first.exponent)
 
 
-def _apart() -> AuthenticationError:
+def _mismatched_sheets_error() -> AuthenticationError:
     return AuthenticationError(
         "these recovery sheets are not from the same set", hint="use sheets that start with the same two words"
     )
@@ -133,7 +135,7 @@ def decode_sheet(data: Sequence[int]) -> Sheet:
         ArgumentValueError: they are a share of another program.
     """
     said = 0
-    for each in data[:-_CHECK]:
+    for each in data[:-_CHECKSUM_WORDS]:
         said = said << _BITS | each
     head, value = said >> _VALUE_BITS, said & (1 << _VALUE_BITS) - 1
     if head >> 8 & 0xFFF or value >> 8 * SECRET_BYTES:
@@ -142,7 +144,7 @@ def decode_sheet(data: Sequence[int]) -> Sheet:
 
 
 def _compute_error(values: Sequence[int | None]) -> int:
-    return _polymod([*_PURPOSE, *(value or 0 for value in values)]) ^ 1
+    return _polymod([*_CUSTOMIZATION, *(value or 0 for value in values)]) ^ 1
 
 
 @cache
@@ -152,10 +154,10 @@ def _map_errors() -> dict[int, int]:
     The checksum is linear: a wrong word adds what its difference alone would give.
     """
     found: dict[int, int] = {}
-    for at in range(LENGTH):
+    for at in range(SHEET_LENGTH):
         sums = [0]
         for bit in range(_BITS):
-            alone = _polymod([1 << bit, *[0] * (LENGTH - 1 - at)], 0)
+            alone = _polymod([1 << bit, *[0] * (SHEET_LENGTH - 1 - at)], 0)
             sums += [each ^ alone for each in sums]
         found |= dict.fromkeys(sums[1:], at)
     return found
@@ -170,7 +172,7 @@ def _polymod(values: Sequence[int], check: int = 1) -> int:
     return check
 
 
-def _shuffled(value: bytes, rounds: Iterable[int], exponent: int) -> bytes:
+def _apply_cipher(value: bytes, rounds: Iterable[int], exponent: int) -> bytes:
     """SLIP-0039's cipher under an empty passphrase."""
     left, right = value[: SECRET_BYTES // 2], value[SECRET_BYTES // 2 :]
     for number in rounds:
@@ -186,7 +188,7 @@ def _digest(filling: bytes, value: bytes) -> bytes:
 # --- Shamir's scheme: each byte lies on a polynomial over GF(256) -------------------------------
 
 
-def _tables() -> tuple[list[int], dict[int, int]]:
+def _build_tables() -> tuple[list[int], dict[int, int]]:
     powers, value = [], 1
     for _ in range(255):
         powers.append(value)
@@ -195,10 +197,10 @@ def _tables() -> tuple[list[int], dict[int, int]]:
     return powers, {power: at for at, power in enumerate(powers)}
 
 
-_POWERS, _LOGS = _tables()
+_POWERS, _LOGS = _build_tables()
 
 
-def _at(x: int, shares: Mapping[int, bytes]) -> bytes:
+def _interpolate(x: int, shares: Mapping[int, bytes]) -> bytes:
     """The point at ``x`` of the polynomials through these points (Lagrange)."""
     if x in shares:
         return shares[x]
@@ -216,25 +218,25 @@ def _at(x: int, shares: Mapping[int, bytes]) -> bytes:
 def new_sheets(needed: int, count: int) -> tuple[PrivateKey, list[Sheet]]:
     """A new key, and the sheets for it, of which ``needed`` are enough."""
     secret = os.urandom(SECRET_BYTES)
-    return _key(secret), split(secret, needed, count)
+    return _derive_key(secret), split_secret(secret, needed, count)
 
 
-def key_of(sheets: Iterable[Sheet]) -> PrivateKey:
+def recover_key(sheets: Iterable[Sheet]) -> PrivateKey:
     """The key that sheets stand for.
 
     Raises:
         AuthenticationError: they do not belong together.
     """
-    return _key(joined(sheets))
+    return _derive_key(combine_sheets(sheets))
 
 
-def _key(secret: bytes) -> PrivateKey:
-    return PrivateKey(derived(secret, b"", b"factorywager recovery sheet"))
+def _derive_key(secret: bytes) -> PrivateKey:
+    return PrivateKey(derive_key(secret, b"", b"factorywager recovery sheet"))
 
 
-def printed(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
+def format_sheets(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
     """The sheets, each as a text of its own."""
-    return "\n\n\n".join(_printed(key, sheet, len(sheets)) for sheet in sheets)
+    return "\n\n\n".join(_format_sheet(key, sheet, len(sheets)) for sheet in sheets)
 
 
 def format_words(sheet: Sheet) -> list[str]:
@@ -243,7 +245,7 @@ def format_words(sheet: Sheet) -> list[str]:
     return ["   ".join(words[at : at + COLUMNS]).rstrip() for at in range(0, len(words), COLUMNS)]
 
 
-def _printed(key: PrivateKey, sheet: Sheet, count: int) -> str:
+def _format_sheet(key: PrivateKey, sheet: Sheet, count: int) -> str:
     title = f"FactoryWager recovery sheet, {date.today():%Y-%m-%d}"
     if count > 1:
         title += f" ({sheet.number + 1} of {count}; you need any {sheet.needed} of them)"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import StoreError
 from ..model.settings import HOME
-from ..transports.timers import digest
+from ..transports.timers import hash_timer_name
 from . import backups
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ _OVERDUE: Final = timedelta(days=3)  # a computer may be off for a weekend
 def record_activity(folder: str, store: str) -> None:
     """Record that a timer for this folder was just installed, or that a backup was just saved there."""
     with suppress(StoreError, OSError):
-        backups.note(_name_record(folder, store))
+        backups.record_backup(_name_record(folder, store))
 
 
 def find_timer_warnings(now: datetime) -> Flow[list[str]]:
@@ -65,7 +65,7 @@ def _name_definition(path: Path) -> Path:
 
 
 def _name_record(folder: str, store: str) -> str:
-    return f"timer.{digest(os.path.normpath(folder), store)}"
+    return f"timer.{hash_timer_name(os.path.normpath(folder), store)}"
 
 
 def _format_reinstall(timer: InstalledTimer) -> str:

@@ -11,23 +11,23 @@ from ..aio import AsyncSecrets
 from ..blocking import Secrets
 from ..errors import PlatformError
 from ..flow import Deadline, Flow, Work
-from ..flow.progress import OnProgress, ignore
+from ..flow.progress import OnProgress, ignore_progress
 from ..operations import Operations
 from . import peers
-from .floor import Floor
+from .floor import DBusBaseline
 from .launcher import Launcher
 from .library import AsyncCases, BlockingCases
-from .measure import Absent, Case, CaseError, Measurement, Rounds, measure
-from .scratch import Scratch
+from .measure import Case, CaseError, Measurement, Rounds, SkippedCase, measure
+from .scratch import ScratchService
 from .worker import Worker
 
 _FIFTY: Final = 50
-_CACHE: Final = 3600  # seconds; longer than a run
-_TURN: Final = 0.03  # seconds; 20 rounds of all cases then take about half a minute (docs/reference/cli.md)
-_NEEDED: Final = frozenset({"library.get", "library.get_many_50"})  # by the analysis
+_CACHE_TTL: Final = 3600  # seconds; longer than a run
+_TURN_SECONDS: Final = 0.03  # seconds; 20 rounds of all cases then take about half a minute (docs/reference/cli.md)
+_REQUIRED_CASES: Final = frozenset({"library.get", "library.get_many_50"})  # by the analysis
 
 
-class Cases:
+class CaseSet:
     """The cases to measure, those that were left out, and the processes to stop afterwards.
 
     Args:
@@ -36,17 +36,17 @@ class Cases:
 
     def __init__(self, only: str = "") -> None:
         self.cases: list[Case] = []
-        self.absent: list[Absent] = []
+        self.absent: list[SkippedCase] = []
         self.stack = ExitStack()
         self._only = only
 
-    def add(self, *found: Worker | Case | Absent, rename: Callable[[Case], Case] = lambda case: case) -> None:
+    def add(self, *found: Worker | Case | SkippedCase, rename: Callable[[Case], Case] = lambda case: case) -> None:
         """Take cases in, each through ``rename``; a worker's cases one by one, and the worker to stop it."""
         for each in found:
             if isinstance(each, Worker):
                 self.stack.callback(each.stop)
                 self.add(*each.cases, *each.absent, rename=rename)
-            elif isinstance(each, Absent):
+            elif isinstance(each, SkippedCase):
                 if each not in self.absent:
                     self.absent.append(each)
             elif self.accepts((case := rename(each)).group):
@@ -65,10 +65,10 @@ class BenchOutcome(NamedTuple):
     """The outcome of a run: the measurements, and everything that was left out."""
 
     measurements: list[Measurement]
-    absent: list[Absent]
+    absent: list[SkippedCase]
 
 
-class Bench(Cases):
+class Bench(CaseSet):
     """Measures one store, with made-up values in a service of its own with a random name.
 
     `prepare`, `measure` and `clear` are flows, in this order; `clear` must run however the others end.
@@ -82,7 +82,7 @@ class Bench(Cases):
     def __init__(self, operations: Operations) -> None:
         super().__init__()
         self._operations = operations.internally("measuring")
-        self._scratch = Scratch(self._operations, _FIFTY)
+        self._scratch = ScratchService(self._operations, _FIFTY)
 
     @property
     def store(self) -> str:
@@ -94,8 +94,8 @@ class Bench(Cases):
         """The temporary service."""
         return self._scratch.service
 
-    def rehearse(self) -> Flow[None]:
-        """On a `Rehearsal`: raise what storing the entries would raise."""
+    def check_writable(self) -> Flow[None]:
+        """On a `DryRunOperations`: raise what storing the entries would raise."""
         yield from self._scratch.fill()
 
     def prepare(self) -> Flow[None]:
@@ -104,14 +104,14 @@ class Bench(Cases):
         # Each worker is waited for with a limit of its own.
         yield Work(self._prepare, Deadline(None))
 
-    def measure(self, rounds: int, on_progress: OnProgress = ignore) -> Flow[BenchOutcome]:
+    def measure(self, rounds: int, on_progress: OnProgress = ignore_progress) -> Flow[BenchOutcome]:
         """Measure what `prepare` has found.
 
         Raises:
             PlatformError: entries vanished meanwhile.
         """
-        measurements, failed = yield from measure(self.cases, Rounds(rounds, _TURN), on_progress)
-        if failed and not {each.case.key for each in measurements} >= _NEEDED:
+        measurements, failed = yield from measure(self.cases, Rounds(rounds, _TURN_SECONDS), on_progress)
+        if failed and not {each.case.key for each in measurements} >= _REQUIRED_CASES:
             hint = "check whether another process is deleting them"
             raise PlatformError("the test secrets disappeared during the benchmark", hint=hint, store=self.store)
         return BenchOutcome(measurements, [*self.absent, *failed])
@@ -144,41 +144,41 @@ class Bench(Cases):
         blocking.warm_up()
         asynchronous.warm_up()
         self.add(blocking.get(), asynchronous.get(), blocking.get_many(), asynchronous.gather(), blocking.set())
-        cached = Secrets(store, **settings, cache=_CACHE)
+        cached = Secrets(store, **settings, cache=_CACHE_TTL)
         self.stack.callback(cached.clear)
         self.add(*BlockingCases(cached, service, names).cached())
 
     def _add_others(self) -> None:
-        self.add(*self.stack.enter_context(peers.Environment()).cases())
+        self.add(*self.stack.enter_context(peers.EnvironmentPeers()).cases())
         service = self._scratch.service
         if self._is_secret_service:
-            self._add_floor()
-            self.add(peers.bun(service, _FIFTY, ("get", "all_50", "set"), os.environ))
-            self.add(peers.python_keyring(service, 1, os.environ))
+            self._add_baseline()
+            self.add(peers.start_bun_worker(service, _FIFTY, ("get", "all_50", "set"), os.environ))
+            self.add(peers.start_keyring_worker(service, 1, os.environ))
         else:
             reason = f"only works with the Secret Service, not the {self.store} store"
-            self.add(*[Absent(peer.name, reason) for peer in (peers.BUN, peers.PYTHON_KEYRING, peers.SECRET_TOOL)])
+            self.add(*[SkippedCase(peer.name, reason) for peer in (peers.BUN, peers.PYTHON_KEYRING, peers.SECRET_TOOL)])
 
-    def _add_floor(self) -> None:
+    def _add_baseline(self) -> None:
         service, names = self._scratch.service, self._scratch.names
         try:
-            floor = Floor()
+            floor = DBusBaseline()
             self.stack.callback(floor.close)
             self.add(floor.ping(), floor.get_secret(service, names[0]), floor.get_secrets(service, names))
         except CaseError as error:
-            self.add(Absent("raw D-Bus calls", f"failed: {error}"))
+            self.add(SkippedCase("raw D-Bus calls", f"failed: {error}"))
 
     def _add_processes(self) -> None:
         launcher = Launcher(os.environ)
         self.stack.callback(launcher.stop)
         service, name = self._scratch.service, self._scratch.names[0]
-        self.add(peers.empty_interpreter(launcher))
+        self.add(peers.make_empty_interpreter_case(launcher))
         if self.store == "memory":
-            self.add(Absent("factorywager, python -c", "another process cannot read the memory store"))
+            self.add(SkippedCase("factorywager, python -c", "another process cannot read the memory store"))
         else:
-            self.add(peers.cold(launcher, self.store, service, name))
+            self.add(peers.make_cold_start_case(launcher, self.store, service, name))
         if self._is_secret_service:
-            self.add(peers.secret_tool(launcher, service, name))
+            self.add(peers.make_secret_tool_case(launcher, service, name))
 
     @property
     def _is_secret_service(self) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from html import escape
 
 from .measure import Measurement
-from .report import by_group, is_ours, quantity
+from .report import format_quantity, group_results, is_ours
 
 _EIGHTHS = " ▏▎▍▌▋▊▉█"
 
@@ -35,7 +35,7 @@ class _Scale:
         self.low = math.floor(min(logarithms) - 0.05)
         self.high = max(self.low + 1, math.ceil(max(logarithms)))
 
-    def share(self, value: float) -> float:
+    def position(self, value: float) -> float:
         """The position of a value on the scale, from 0 to 1."""
         return (math.log10(max(1.0, value)) - self.low) / (self.high - self.low)
 
@@ -44,13 +44,13 @@ class _Scale:
         return [10.0**power for power in range(self.low, self.high + 1)]
 
 
-def svg(title: str, note: str, results: Sequence[Measurement]) -> str:
+def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
     """The picture as an SVG document.
 
     Args:
         note: a line below the title, such as the machine and the date.
     """
-    groups = by_group(results)
+    groups = group_results(results)
     scale = _Scale(value for result in results for value in (result.median, *result.spread))
     span = _WIDTH - _LEFT - _RIGHT
     top = 74
@@ -64,10 +64,10 @@ def svg(title: str, note: str, results: Sequence[Measurement]) -> str:
         f'<text class="small" x="12" y="46">{escape(note)}</text>',
     ]
     for tick in scale.ticks:
-        x = _LEFT + span * scale.share(tick)
+        x = _LEFT + span * scale.position(tick)
         parts.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{bottom}"/>')
         parts += [
-            f'<text class="small" x="{x:.1f}" y="{y}" text-anchor="middle">{_tick(tick)}</text>'
+            f'<text class="small" x="{x:.1f}" y="{y}" text-anchor="middle">{_format_tick(tick)}</text>'
             for y in (top - 6, bottom + 16)
         ]
     y = top
@@ -75,25 +75,25 @@ def svg(title: str, note: str, results: Sequence[Measurement]) -> str:
         parts.append(f'<text class="group" x="12" y="{y + 22}">{escape(group)}</text>')
         y += _HEAD
         for result in members:
-            parts += _bar(result, y, scale, span)
+            parts += _render_bar(result, y, scale, span)
             y += _ROW
     return "\n".join([*parts, "</svg>", ""])
 
 
-def _bar(result: Measurement, y: int, scale: _Scale, span: int) -> list[str]:
+def _render_bar(result: Measurement, y: int, scale: _Scale, span: int) -> list[str]:
     kind = "ours" if is_ours(result) else "peer"
-    length, *spread = (span * scale.share(value) for value in (result.median, *result.spread))
+    length, *spread = (span * scale.position(value) for value in (result.median, *result.spread))
     middle = y + _BAR / 2
     low, high = (_LEFT + at for at in spread)
     return [
         f'<text x="{_LEFT - 8}" y="{y + 11}" text-anchor="end">{escape(result.case.who)}</text>',
         f'<rect class="{kind}" x="{_LEFT}" y="{y}" width="{length:.1f}" height="{_BAR}" rx="2"/>',
         f'<line class="spread" x1="{low:.1f}" y1="{middle}" x2="{high:.1f}" y2="{middle}"/>',
-        f'<text x="{max(high, _LEFT + length) + 6:.1f}" y="{y + 11}">{quantity(result.median)}</text>',
+        f'<text x="{max(high, _LEFT + length) + 6:.1f}" y="{y + 11}">{format_quantity(result.median)}</text>',
     ]
 
 
-def bars(results: Sequence[Measurement], width: int = 40) -> list[str]:
+def render_text_bars(results: Sequence[Measurement], width: int = 40) -> list[str]:
     """The picture as lines of text.
 
     Args:
@@ -102,21 +102,21 @@ def bars(results: Sequence[Measurement], width: int = 40) -> list[str]:
     scale = _Scale(result.median for result in results)
     column = max(len(result.case.who) for result in results)
     lines: list[str] = []
-    for group, members in by_group(results).items():
+    for group, members in group_results(results).items():
         lines.append(group)
         for result in members:
-            bar = _blocks(width * scale.share(result.median))
-            lines.append(f"  {result.case.who:<{column}} {bar} {quantity(result.median)}")
-    low, high = _tick(scale.ticks[0]), _tick(scale.ticks[-1])
+            bar = _render_blocks(width * scale.position(result.median))
+            lines.append(f"  {result.case.who:<{column}} {bar} {format_quantity(result.median)}")
+    low, high = _format_tick(scale.ticks[0]), _format_tick(scale.ticks[-1])
     return [*lines, f"  {'':<{column}} {low}{' ' * max(1, width - len(low) - len(high))}{high} (logarithmic)"]
 
 
-def _tick(value: float) -> str:
+def _format_tick(value: float) -> str:
     """A power of ten, without superfluous digits."""
-    number, unit = quantity(value).split(" ")
+    number, unit = format_quantity(value).split(" ")
     return f"{float(number.replace(',', '')):g} {unit}"
 
 
-def _blocks(length: float) -> str:
+def _render_blocks(length: float) -> str:
     whole, part = divmod(round(length * 8), 8)
     return "█" * whole + _EIGHTHS[part].strip()

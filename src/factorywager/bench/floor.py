@@ -14,12 +14,12 @@ from ..flow import Deadline, blocking
 from ..model import Ref
 from ..stores.secret_service import messages as api
 from ..stores.secret_service.session import Handshake
-from ..transports.bus.connection import release
-from ..transports.bus.opening import opened
+from ..transports.bus.connection import release_socket
+from ..transports.bus.opening import open_bus_socket
 from ..transports.bus.wire import conversation as dbus
 from ..transports.bus.wire.message import ERROR, METHOD_RETURN, MethodCall
-from ..transports.bus.wire.received import Frames, Received
-from .library import ONE
+from ..transports.bus.wire.received import IncomingMessage, MessageFramer
+from .library import GROUP_ONE
 from .measure import Case, CaseError
 
 _TIMEOUT = 30.0  # seconds for any reply; the library's default timeout
@@ -28,7 +28,7 @@ _CHUNK = 1 << 20  # bytes; more than the reply for five hundred entries
 PING_KEY = "daemon.ping"
 
 
-class Floor:
+class DBusBaseline:
     """A separate connection to the session bus, with an encrypted session.
 
     Raises:
@@ -37,43 +37,45 @@ class Floor:
 
     def __init__(self) -> None:
         try:
-            self._socket: socket.socket = blocking.run(opened(Deadline(_TIMEOUT)))
+            self._socket: socket.socket = blocking.run(open_bus_socket(Deadline(_TIMEOUT)))
         except StoreError as error:
             raise CaseError(f"cannot connect to the session bus ({type(error).__name__})") from None
         self._socket.settimeout(_TIMEOUT)
-        self._frames = Frames()
+        self._frames = MessageFramer()
         self._serial = 0
-        self._ask(dbus.hello())
-        self._ask(api.greeting())
-        self._session, _ = api.opened(self._ask(api.open_session(Handshake().public_key)))
+        self._call(dbus.hello())
+        self._call(api.greeting())
+        self._session, _ = api.parse_open_session(self._call(api.open_session(Handshake().public_key)))
 
     def close(self) -> None:
-        release(self._socket)
+        release_socket(self._socket)
 
     def ping(self) -> Case:
         """The shortest round trip to the daemon."""
         call = MethodCall(api.ROOT, api.BUS_NAME, "org.freedesktop.DBus.Peer", "Ping")
-        return self._case(PING_KEY, ONE, "the daemon's Ping", call)
+        return self._make_case(PING_KEY, GROUP_ONE, "the daemon's Ping", call)
 
     def get_secret(self, service: str, name: str) -> Case:
         """The daemon's work for a read with a known path: find, encrypt and send."""
-        call = api.get_secret(self._paths(service, [name])[0], self._session)
-        return self._case("daemon.get_secret", ONE, "the daemon's GetSecret", call)
+        call = api.get_secret(self._find_paths(service, [name])[0], self._session)
+        return self._make_case("daemon.get_secret", GROUP_ONE, "the daemon's GetSecret", call)
 
     def get_secrets(self, service: str, wanted: Sequence[str]) -> Case:
         """The same for several entries in one call."""
-        call = api.get_secrets(self._paths(service, wanted), self._session)
+        call = api.get_secrets(self._find_paths(service, wanted), self._session)
         count = len(wanted)
-        return self._case(f"daemon.get_secrets_{count}", f"{count} secrets", "the daemon's GetSecrets", call, count)
+        return self._make_case(
+            f"daemon.get_secrets_{count}", f"{count} secrets", "the daemon's GetSecrets", call, count
+        )
 
-    def _paths(self, service: str, wanted: Sequence[str]) -> list[str]:
+    def _find_paths(self, service: str, wanted: Sequence[str]) -> list[str]:
         searches = [api.search(api.attributes(Ref(service, name))) for name in wanted]
-        found = [api.found(self._ask(search))[0] for search in searches]
+        found = [api.parse_search_result(self._call(search))[0] for search in searches]
         if not all(found):
             raise CaseError("the Secret Service item is missing or locked")
         return [paths[0] for paths in found]
 
-    def _ask(self, call: MethodCall) -> Received:
+    def _call(self, call: MethodCall) -> IncomingMessage:
         """The reply to a call."""
         self._serial += 1
         try:
@@ -88,9 +90,9 @@ class Floor:
             raise CaseError(f"no reply from the Secret Service ({type(error).__name__})") from None
         raise CaseError("the bus closed the connection")
 
-    def _case(self, key: str, group: str, who: str, call: MethodCall, secrets: int = 1) -> Case:
+    def _make_case(self, key: str, group: str, who: str, call: MethodCall, secrets: int = 1) -> Case:
         # All replies to one call have the same length, so the end of one is known without parsing it.
-        length = len(self._ask(call).raw)
+        length = len(self._call(call).raw)
         return Case(key, group, who, lambda count: [self._round_trip(call, length) for _ in range(count)], secrets)
 
     def _round_trip(self, call: MethodCall, length: int) -> float:

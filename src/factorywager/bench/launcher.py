@@ -7,14 +7,14 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from ..transports.processes import python
+from ..transports.processes import python_argv
 from .measure import Case
-from .worker import Answering
+from .worker import JsonLineProcess
 
 _CHILD: Final = Path(__file__).with_name("launcher_child.py")
 
 
-class Launcher(Answering):
+class Launcher(JsonLineProcess):
     """Starts programs with one environment.
 
     Args:
@@ -22,7 +22,7 @@ class Launcher(Answering):
     """
 
     def __init__(self, env: Mapping[str, str], directory: str = "/") -> None:
-        super().__init__(python("-S", "-X", "utf8", str(_CHILD)), env)
+        super().__init__(python_argv("-S", "-X", "utf8", str(_CHILD)), env)
         self._directory = directory
 
     def time(self, key: str, group: str, who: str, argv: Sequence[str], stdin: str = os.devnull) -> Case:

@@ -10,14 +10,14 @@ from typing import Final
 
 from ..aio import AsyncSecrets
 from ..blocking import Secrets
-from .measure import Case, CaseError, each_of, timed
-from .scratch import WRITTEN, made_up
+from .measure import Case, CaseError, time_calls, time_per_read
+from .scratch import WRITE_ENTRY, make_test_value
 
-ONE: Final = "one secret"
-FIFTY: Final = "50 secrets"
-SET: Final = "set"
+GROUP_ONE: Final = "one secret"
+GROUP_FIFTY: Final = "50 secrets"
+GROUP_SET: Final = "set"
 
-US: Final = "factorywager"
+LIBRARY_NAME: Final = "factorywager"
 
 
 class _Cases:
@@ -50,36 +50,36 @@ class BlockingCases(_Cases):
             self._get()
 
     def get(self) -> Case:
-        return Case("library.get", ONE, f"{US}, blocking", lambda count: timed(self._get, count))
+        return Case("library.get", GROUP_ONE, f"{LIBRARY_NAME}, blocking", lambda count: time_calls(self._get, count))
 
     def get_many(self, count: int = 50) -> Case:
         wanted = self.names[:count]
         return Case(
             f"library.get_many_{count}",
             f"{count} secrets",
-            f"{US}, get_many",
-            lambda samples: timed(lambda: self._get_many(wanted), samples),
+            f"{LIBRARY_NAME}, get_many",
+            lambda samples: time_calls(lambda: self._get_many(wanted), samples),
             secrets=count,
         )
 
     def set(self) -> Case:
-        values = cycle([made_up(1), made_up(2)])
+        values = cycle([make_test_value(1), make_test_value(2)])
         return Case(
             "library.set",
-            SET,
-            f"{US}, blocking",
-            lambda count: timed(lambda: self._secrets.set(self.service, WRITTEN, next(values)), count),
+            GROUP_SET,
+            f"{LIBRARY_NAME}, blocking",
+            lambda count: time_calls(lambda: self._secrets.set(self.service, WRITE_ENTRY, next(values)), count),
         )
 
     def cached(self) -> list[Case]:
         """Cases of `Secrets` with a cache.  Reading the clock takes longer than such a read, so fifty make a sample."""
         return [
-            Case("library.cached_get", ONE, f"{US}, cached", self._measure_cached),
+            Case("library.cached_get", GROUP_ONE, f"{LIBRARY_NAME}, cached", self._measure_cached),
             Case(
                 "library.cached_get_many_50",
-                FIFTY,
-                f"{US}, get_many, cached",
-                lambda samples: timed(lambda: self._get_many(self.fifty), samples),
+                GROUP_FIFTY,
+                f"{LIBRARY_NAME}, get_many, cached",
+                lambda samples: time_calls(lambda: self._get_many(self.fifty), samples),
                 secrets=50,
             ),
         ]
@@ -93,7 +93,7 @@ class BlockingCases(_Cases):
 
     def _measure_cached(self, count: int) -> list[float]:
         get, service, names = self._secrets.get, self.service, self.fifty
-        return [each_of(lambda: [get(service, name) for name in names], len(names)) for _ in range(count)]
+        return [time_per_read(lambda: [get(service, name) for name in names], len(names)) for _ in range(count)]
 
 
 class AsyncCases(_Cases):
@@ -112,7 +112,9 @@ class AsyncCases(_Cases):
         self._loop.close()
 
     def get(self) -> Case:
-        return Case("library.async_get", ONE, f"{US}, asyncio", lambda count: self._run(self._get, count))
+        return Case(
+            "library.async_get", GROUP_ONE, f"{LIBRARY_NAME}, asyncio", lambda count: self._run(self._get, count)
+        )
 
     def gather(self, count: int = 50) -> Case:
         wanted = self.names[:count]
@@ -121,11 +123,11 @@ class AsyncCases(_Cases):
             found = await asyncio.gather(*[self._secrets.get(self.service, name) for name in wanted])
             self.check_complete(len([value for value in found if value is not None]), wanted)
 
-        group = FIFTY if count == 50 else f"{count:,} secrets asked for at once"
+        group = GROUP_FIFTY if count == 50 else f"{count:,} secrets asked for at once"
         return Case(
             f"library.gather_{count}",
             group,
-            f"{US}, asyncio.gather",
+            f"{LIBRARY_NAME}, asyncio.gather",
             lambda samples: self._run(gather, samples),
             secrets=count,
         )

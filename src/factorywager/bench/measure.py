@@ -13,21 +13,21 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final, Literal, NamedTuple
 
 from ..flow import Deadline, Flow, Work
-from ..flow.progress import OnProgress, Progress, ignore
+from ..flow.progress import OnProgress, Progress, ignore_progress
 
 Unit = Literal["ns", "bytes"]
 
 # No source for these three: they were chosen so that a case of 1 µs and one of 10 s fit into the same run.
-_MOST_SAMPLES: Final = 400  # in one turn
-_LEAST_TURNS: Final = 3  # of a case that takes longer than its share
-_ENDLESS: Final = 100  # turns that one sample may take; a case that takes longer is sampled once
+_MAX_SAMPLES: Final = 400  # in one turn
+_MIN_TURNS: Final = 3  # of a case that takes longer than its share
+_SLOW_CASE_TURNS: Final = 100  # turns that one sample may take; a case that takes longer is sampled once
 
 
 class CaseError(Exception):
     """A case that could not be measured; the text has the reason, and never a value."""
 
 
-class Absent(NamedTuple):
+class SkippedCase(NamedTuple):
     """A case or a program that was left out.
 
     Attributes:
@@ -105,14 +105,14 @@ class _Schedule:
         self._rounds = rounds.number
         self._turns = 0
         first, seconds = self._sample()
-        if seconds > _ENDLESS * rounds.turn:
+        if seconds > _SLOW_CASE_TURNS * rounds.turn:
             self.samples += first
             return
         # The first sample connects, opens and compiles, so it does not count.
         seconds = max(1e-9, min(self._sample()[1], self._sample()[1]))
-        self.burst = max(1, min(_MOST_SAMPLES, int(rounds.turn / seconds)))
+        self.burst = max(1, min(_MAX_SAMPLES, int(rounds.turn / seconds)))
         affordable = int(rounds.turn * rounds.number / seconds)
-        self._turns = min(rounds.number, max(_LEAST_TURNS, affordable))
+        self._turns = min(rounds.number, max(_MIN_TURNS, affordable))
 
     def _sample(self) -> tuple[Sequence[float], float]:
         """One sample, and the seconds that taking it took."""
@@ -128,8 +128,8 @@ class _Schedule:
 
 
 def measure(
-    cases: Iterable[Case], rounds: Rounds, on_progress: OnProgress = ignore
-) -> Flow[tuple[list[Measurement], list[Absent]]]:
+    cases: Iterable[Case], rounds: Rounds, on_progress: OnProgress = ignore_progress
+) -> Flow[tuple[list[Measurement], list[SkippedCase]]]:
     """Measure all cases, each in its turn.
 
     Args:
@@ -140,36 +140,36 @@ def measure(
 
     .. versionadded:: 1.4
     """
-    failed: list[Absent] = []
+    failed: list[SkippedCase] = []
     schedules: list[_Schedule] = []
     for case in cases:
         try:
-            schedules.append((yield _in_turn(lambda case=case: _Schedule(case, rounds))))  # type: ignore[misc]
+            schedules.append((yield _as_work(lambda case=case: _Schedule(case, rounds))))  # type: ignore[misc]
         except CaseError as error:
-            failed.append(_failure(case, error))
+            failed.append(_skip_failed_case(case, error))
     order = list(schedules)
     for number in range(rounds.number):
         on_progress(Progress("measuring in rounds", number, rounds.number))
         random.shuffle(order)  # so that no case always follows the same other one
         for schedule in [schedule for schedule in order if schedule.is_due(number)]:
             try:
-                yield _in_turn(schedule.take_turn)
+                yield _as_work(schedule.take_turn)
             except CaseError as error:
-                failed.append(_failure(schedule.case, error))
+                failed.append(_skip_failed_case(schedule.case, error))
                 order.remove(schedule)
     return [Measurement(schedule.case, schedule.samples) for schedule in schedules if schedule in order], failed
 
 
-def _in_turn(step: Callable[[], _Schedule | None]) -> Work[_Schedule | None]:
+def _as_work(step: Callable[[], _Schedule | None]) -> Work[_Schedule | None]:
     """A turn blocks, and only its case knows for how long: each waits for its worker or its daemon with a limit."""
     return Work(step, Deadline(None))
 
 
-def _failure(case: Case, error: CaseError) -> Absent:
-    return Absent(f"{case.group}: {case.who}", f"failed: {error}")
+def _skip_failed_case(case: Case, error: CaseError) -> SkippedCase:
+    return SkippedCase(f"{case.group}: {case.who}", f"failed: {error}")
 
 
-def timed(operation: Callable[[], object], count: int) -> list[float]:
+def time_calls(operation: Callable[[], object], count: int) -> list[float]:
     """The duration of each of ``count`` calls, in nanoseconds."""
     clock = time.perf_counter_ns
     samples: list[float] = []
@@ -180,7 +180,7 @@ def timed(operation: Callable[[], object], count: int) -> list[float]:
     return samples
 
 
-def each_of(operation: Callable[[], object], count: int) -> float:
+def time_per_read(operation: Callable[[], object], count: int) -> float:
     """Nanoseconds per read, for an ``operation`` that makes ``count`` reads."""
     began = time.perf_counter_ns()
     operation()

@@ -12,9 +12,9 @@ from itertools import cycle
 import keyring
 from keyring.errors import KeyringError
 
-from .library import FIFTY, ONE, SET
-from .measure import Case, CaseError, timed
-from .scratch import WRITTEN, made_up, names
+from .library import GROUP_FIFTY, GROUP_ONE, GROUP_SET
+from .measure import Case, CaseError, time_calls
+from .scratch import WRITE_ENTRY, make_entry_names, make_test_value
 from .worker import serve
 
 WHO = "python-keyring"
@@ -22,9 +22,9 @@ WHO = "python-keyring"
 
 def main(service: str, size: int) -> None:
     backend = keyring.get_keyring()
-    entries = names(size)
+    entries = make_entry_names(size)
     turn = cycle(entries)
-    values = cycle([made_up(1), made_up(2)])
+    values = cycle([make_test_value(1), make_test_value(2)])
 
     def get() -> None:
         if backend.get_password(service, next(turn)) is None:
@@ -35,17 +35,22 @@ def main(service: str, size: int) -> None:
             get()
 
     cases = [
-        Case("keyring.get", ONE, WHO, lambda count: timed(get, count)),
-        Case("keyring.set", SET, WHO, lambda n: timed(lambda: backend.set_password(service, WRITTEN, next(values)), n)),
+        Case("keyring.get", GROUP_ONE, WHO, lambda count: time_calls(get, count)),
+        Case(
+            "keyring.set",
+            GROUP_SET,
+            WHO,
+            lambda n: time_calls(lambda: backend.set_password(service, WRITE_ENTRY, next(values)), n),
+        ),
     ]
     if size >= 50:
-        cases.append(Case("keyring.get_50", FIFTY, WHO, lambda count: timed(fifty, count), secrets=50))
+        cases.append(Case("keyring.get_50", GROUP_FIFTY, WHO, lambda count: time_calls(fifty, count), secrets=50))
     try:
         for number, name in enumerate(entries):
-            backend.set_password(service, name, made_up(number))
+            backend.set_password(service, name, make_test_value(number))
         serve(cases)
     finally:
-        for name in [*entries, WRITTEN]:
+        for name in [*entries, WRITE_ENTRY]:
             with suppress(KeyringError):
                 backend.delete_password(service, name)
 

@@ -8,18 +8,18 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from .measure import Absent, Measurement, Unit
+from .measure import Measurement, SkippedCase, Unit
 
-TABLE_HEADS = ("what", "who", "median", "p10 - p90", "relative to fw")
+TABLE_HEADERS = ("what", "who", "median", "p10 - p90", "relative to fw")
 TIMES = "\N{MULTIPLICATION SIGN}"
 
 
-def document(
+def build_document(
     version: str,
     store: str,
     rounds: int,
     results: Sequence[Measurement],
-    absent: Sequence[Absent],
+    absent: Sequence[SkippedCase],
     *,
     goals: Sequence[Mapping[str, Any]] = (),
     analysis: Sequence[str] = (),
@@ -34,33 +34,33 @@ def document(
     return {
         "version": version,
         "date": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
-        "machine": machine(),
+        "machine": describe_machine(),
         "store": store,
         "rounds": rounds,
-        "results": [_result(result) for result in results],
+        "results": [_serialize_result(result) for result in results],
         "absent": [each._asdict() for each in absent],
         "goals": list(goals),
         "analysis": list(analysis),
     }
 
 
-def machine() -> dict[str, Any]:
+def describe_machine() -> dict[str, Any]:
     """The machine and the interpreter."""
     return {
         "system": f"{platform.system()} {platform.release()}",
-        "processor": _processor(),
+        "processor": _read_processor_name(),
         "cores": os.cpu_count() or 1,
         "python": f"{platform.python_implementation()} {platform.python_version()}",
     }
 
 
-def machine_line() -> str:
+def format_machine_line() -> str:
     """The machine and the date, in one line."""
-    on = machine()
+    on = describe_machine()
     return f"{on['processor']}, {on['cores']} cores, {on['system']}, {on['python']}; {time.strftime('%Y-%m-%d')}"
 
 
-def _processor() -> str:
+def _read_processor_name() -> str:
     try:
         with open("/proc/cpuinfo", encoding="utf-8") as info:
             models = [line.partition(":")[2].strip() for line in info if line.startswith("model name")]
@@ -69,7 +69,7 @@ def _processor() -> str:
     return models[0] if models else platform.machine()
 
 
-def _result(result: Measurement) -> dict[str, Any]:
+def _serialize_result(result: Measurement) -> dict[str, Any]:
     low, high = result.spread
     return {
         "key": result.case.key,
@@ -87,7 +87,7 @@ def _result(result: Measurement) -> dict[str, Any]:
 # --- for people -------------------------------------------------------------------------------
 
 
-def by_group(results: Iterable[Measurement]) -> dict[str, list[Measurement]]:
+def group_results(results: Iterable[Measurement]) -> dict[str, list[Measurement]]:
     """The results by group, fastest first; the groups in the order of their first results."""
     groups: dict[str, list[Measurement]] = {}
     for result in results:
@@ -100,32 +100,34 @@ def is_ours(result: Measurement) -> bool:
     return result.case.key.startswith("library.")
 
 
-def rows(results: Iterable[Measurement]) -> list[list[str]]:
-    """The rows of the table under `TABLE_HEADS`; the last column compares with the group's first case of ours."""
+def build_rows(results: Iterable[Measurement]) -> list[list[str]]:
+    """The rows of the table under `TABLE_HEADERS`; the last column compares with the group's first case of ours."""
     results = list(results)
     first = {result.case.group: result for result in reversed(results) if is_ours(result)}
     table = []
-    for group, members in by_group(results).items():
+    for group, members in group_results(results).items():
         ours = first.get(group)
         for number, result in enumerate(members):
-            low, high = (quantity(value, result.case.unit) for value in result.spread)
-            relative = "" if ours is None or result is ours else f"{significant(result.median / ours.median)} {TIMES}"
-            median = quantity(result.median, result.case.unit)
+            low, high = (format_quantity(value, result.case.unit) for value in result.spread)
+            relative = (
+                "" if ours is None or result is ours else f"{format_significant(result.median / ours.median)} {TIMES}"
+            )
+            median = format_quantity(result.median, result.case.unit)
             table.append([group if number == 0 else "", result.case.who, median, f"{low} - {high}", relative])
     return table
 
 
-def quantity(value: float, unit: Unit = "ns") -> str:
+def format_quantity(value: float, unit: Unit = "ns") -> str:
     """A figure with three digits, in a suitable unit."""
     if unit == "bytes":
         return f"{value / (1 << 20):.1f} MiB"
     for name, size in (("s", 1e9), ("ms", 1e6), ("µs", 1e3)):
         if abs(value) >= size * 0.9995:
-            return f"{significant(value / size)} {name}"
-    return f"{significant(value / 1e3)} µs"
+            return f"{format_significant(value / size)} {name}"
+    return f"{format_significant(value / 1e3)} µs"
 
 
-def significant(value: float) -> str:
+def format_significant(value: float) -> str:
     """Three digits, or all digits before the decimal point."""
     if abs(value) >= 0.0995:
         decimals = 0 if abs(value) >= 99.95 else 1 if abs(value) >= 9.995 else 2

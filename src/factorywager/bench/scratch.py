@@ -7,23 +7,23 @@ from typing import Final
 
 from ..flow import Flow
 from ..model import Ref, Secret
-from ..model.ref import BENCH, throwaway
+from ..model.ref import BENCH, make_temporary_service
 from ..operations import Operations
 
-WRITTEN: Final = "written"  # the entry that is overwritten; the others are only read
+WRITE_ENTRY: Final = "written"  # the entry that is overwritten; the others are only read
 
 
-def made_up(number: int) -> str:
+def make_test_value(number: int) -> str:
     """A value of 46 characters, about as long as a token."""
     return f"made-up-{number:05}-{'0123456789abcdef' * 2}"
 
 
-def names(count: int) -> list[str]:
+def make_entry_names(count: int) -> list[str]:
     """The names of that many entries."""
     return [f"entry-{number:05}" for number in range(count)]
 
 
-class Scratch:
+class ScratchService:
     """A service with a random name, which has ``size`` entries once it is filled.
 
     Args:
@@ -33,17 +33,17 @@ class Scratch:
 
     def __init__(self, operations: Operations, size: int, service: str | None = None) -> None:
         self._operations = operations
-        self.service = service or throwaway(BENCH)
-        self.names: Sequence[str] = names(size)
+        self.service = service or make_temporary_service(BENCH)
+        self.names: Sequence[str] = make_entry_names(size)
 
     def fill(self) -> Flow[None]:
         """Store every entry."""
-        values = {name: Secret(made_up(number)) for number, name in enumerate([*self.names, WRITTEN])}
+        values = {name: Secret(make_test_value(number)) for number, name in enumerate([*self.names, WRITE_ENTRY])}
         return self._operations.set_many(self.service, values)
 
     def clear(self) -> Flow[int]:
         """Delete the entries that exist, also after an interrupted `fill`, and return how many there were."""
         deleted = 0
-        for name in [*self.names, WRITTEN]:
+        for name in [*self.names, WRITE_ENTRY]:
             deleted += yield from self._operations.delete(Ref(self.service, name))
         return deleted

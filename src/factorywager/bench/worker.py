@@ -16,16 +16,16 @@ from typing import Any
 
 from ..errors import FactoryWagerError, PlatformError
 from ..flow import Deadline
-from ..transports.child import Child
+from ..transports.child import ChildProcess
 from ..transports.processes import Command
-from .measure import Absent, Case, CaseError
+from .measure import Case, CaseError, SkippedCase
 
 _TIMEOUT = 300.0  # seconds for one turn; python-keyring's encrypted file takes ten for a thousand entries
-_NEUTRAL = "/"  # where children run: Bun loads what the `bunfig.toml` of its directory names
+_WORKING_DIRECTORY = "/"  # where children run: Bun loads what the `bunfig.toml` of its directory names
 _GRACE = 30.0  # seconds in which a child deletes what it wrote, after its standard input has ended
 
 
-def serve(cases: Sequence[Case], absent: Sequence[Absent] = ()) -> None:
+def serve(cases: Sequence[Case], absent: Sequence[SkippedCase] = ()) -> None:
     """Be a worker with these cases until standard input ends."""
     described = [{**case._asdict(), "measure": None} for case in cases]
     _write({"cases": described, "absent": [each._asdict() for each in absent]})
@@ -45,7 +45,7 @@ def _write(document: object) -> None:
     sys.stdout.flush()
 
 
-class Answering:
+class JsonLineProcess:
     """A process that answers each line with a line of JSON.
 
     Raises:
@@ -54,7 +54,7 @@ class Answering:
 
     def __init__(self, argv: Sequence[str], env: Mapping[str, str]) -> None:
         try:
-            self._child = Child(Command(argv, env, _NEUTRAL), given="pipe", patience=_GRACE)
+            self._child = ChildProcess(Command(argv, env, _WORKING_DIRECTORY), input_source="pipe", exit_timeout=_GRACE)
         except PlatformError as error:
             raise CaseError(error.message) from None
         self._buffer = b""
@@ -95,7 +95,7 @@ class Answering:
         self._child.stop()
 
 
-class Worker(Answering):
+class Worker(JsonLineProcess):
     """A process that measures.
 
     Attributes:
@@ -114,7 +114,7 @@ class Worker(Answering):
             self.stop()
             raise
         self.cases = [Case(**{**case, "measure": partial(self._measure, case["key"])}) for case in described["cases"]]
-        self.absent = [Absent(**each) for each in described["absent"]]
+        self.absent = [SkippedCase(**each) for each in described["absent"]]
 
     def _measure(self, key: str, count: int) -> Sequence[float]:
         samples: Sequence[float] = self.ask(f"{key} {count}")["samples"]

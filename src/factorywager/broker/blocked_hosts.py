@@ -13,13 +13,13 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from ..detection.tokens import known
-from .hosts import HTTP, HTTPS, name_server
-from .uses import Uses
+from ..detection.tokens import identify_token
+from .hosts import HTTP, HTTPS, format_server
+from .uses import RuleUsageLog
 
-_MOST: Final = 50  # servers in one run
-_LONGEST: Final = 120  # characters of a name
-_SHORTEST_SECRET: Final = 8  # a shorter value, such as "test", is a part of many names
+_MAX_SERVERS: Final = 50  # servers in one run
+_MAX_NAME_LENGTH: Final = 120  # characters of a name
+_MIN_SECRET_LENGTH: Final = 8  # a shorter value, such as "test", is a part of many names
 _RANDOM: Final = re.compile(r"[a-z0-9_]{28}")  # longer than words are
 
 
@@ -34,7 +34,7 @@ class BlockedHosts:
 
     def __init__(self, root: str, report: int | None, is_allowed: Callable[[str, int], bool]) -> None:
         self._is_allowed = is_allowed
-        self._uses = Uses(root)
+        self._uses = RuleUsageLog(root)
         self._report = report
         self._lock = threading.Lock()
         self._servers: dict[str, tuple[str, int]] = {}
@@ -43,16 +43,16 @@ class BlockedHosts:
 
     def record(self, host: str, port: int, secrets: Iterable[str]) -> str:
         """Record a blocked connection, and return the name under which it is shown."""
-        server = name_server(redact_host(host, secrets), port)
+        server = format_server(redact_host(host, secrets), port)
         if port == HTTP and self._is_allowed(host, HTTPS):
             server += f":{HTTP}"
         with self._lock:
-            if is_kept := server in self._servers or len(self._servers) < _MOST:
+            if is_kept := server in self._servers or len(self._servers) < _MAX_SERVERS:
                 self._servers[server] = host, port
             self._has_more |= not is_kept
             self._write_report()
         if is_kept:
-            self._uses.note("blocked", "", server)
+            self._uses.record("blocked", "", server)
         return server
 
     def forget_allowed(self) -> None:
@@ -73,14 +73,16 @@ class BlockedHosts:
 
 def redact_host(host: str, secrets: Iterable[str]) -> str:
     """A host name with ``*`` in place of each label that may be a secret, or a part of one."""
-    lowered = [each.lower() for each in secrets if len(each) >= _SHORTEST_SECRET]
+    lowered = [each.lower() for each in secrets if len(each) >= _MIN_SECRET_LENGTH]
     for secret in lowered:
         host = host.replace(secret, "*")
 
     def is_suspect(label: str) -> bool:
-        is_part = len(label) >= 2 * _SHORTEST_SECRET and any(label in each for each in lowered)
-        return bool("*" in label or is_part or _RANDOM.search(label) or known(label) or known(label.upper()))
+        is_part = len(label) >= 2 * _MIN_SECRET_LENGTH and any(label in each for each in lowered)
+        return bool(
+            "*" in label or is_part or _RANDOM.search(label) or identify_token(label) or identify_token(label.upper())
+        )
 
     labels = ["*" if is_suspect(label) else label for label in host.split(".")]
     name = ".".join(labels)
-    return name if len(name) <= _LONGEST else f"*.{name[-_LONGEST:].partition('.')[2]}"
+    return name if len(name) <= _MAX_NAME_LENGTH else f"*.{name[-_MAX_NAME_LENGTH:].partition('.')[2]}"

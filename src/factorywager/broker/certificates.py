@@ -27,11 +27,11 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 _PEM: Final = serialization.Encoding.PEM
 _DAY: Final = datetime.timedelta(days=1)  # a client's clock may be late
-_VALID: Final = datetime.timedelta(days=397)  # no program runs longer
-_MOST_HOSTS: Final = 200  # a rule may stand for any number of them
+_VALIDITY: Final = datetime.timedelta(days=397)  # no program runs longer
+_MAX_HOSTS: Final = 200  # a rule may stand for any number of them
 
 
-class Authority:
+class CertificateAuthority:
     """An in-memory CA that issues a TLS server certificate for each host.
 
     Attributes:
@@ -45,9 +45,9 @@ class Authority:
         self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         self._id = x509.SubjectKeyIdentifier.from_public_key(self._key.public_key())
         own = (
-            self._begun(self._name, self._key.public_key())
+            self._start_certificate(self._name, self._key.public_key())
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-            .add_extension(_usage(signs_certificates=True), critical=True)
+            .add_extension(_build_key_usage(signs_certificates=True), critical=True)
             .add_extension(self._id, critical=False)
             .sign(self._key, hashes.SHA256())
         )
@@ -58,22 +58,22 @@ class Authority:
         """The context of a server that is called so."""
         found = self._contexts.get(host)
         if found is None:
-            if len(self._contexts) == _MOST_HOSTS:
+            if len(self._contexts) == _MAX_HOSTS:
                 self._contexts.clear()
-            found = self._contexts[host] = self._made(host)
+            found = self._contexts[host] = self._create_context(host)
         return found
 
-    def _made(self, host: str) -> ssl.SSLContext:
+    def _create_context(self, host: str) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        key, sealed, password = self._of_servers
-        with _path_of(self._signed(host, key) + self.pem.encode() + sealed) as path:
+        key, sealed, password = self._server_key
+        with _temporary_file(self._issue_certificate(host, key) + self.pem.encode() + sealed) as path:
             context.load_cert_chain(path, password=password)
         context.set_alpn_protocols(["http/1.1", "h2"])  # the first one that the client knows
         context.options |= ssl.OP_NO_RENEGOTIATION
         return context
 
     @cached_property
-    def _of_servers(self) -> tuple[ec.EllipticCurvePublicKey, bytes, bytes]:
+    def _server_key(self) -> tuple[ec.EllipticCurvePublicKey, bytes, bytes]:
         """The public key of all servers, the private one as an encrypted PEM, and its password."""
         key, password = ec.generate_private_key(ec.SECP256R1()), secrets.token_hex(32).encode()
         sealed = key.private_bytes(
@@ -84,21 +84,25 @@ class Authority:
         )
         return key.public_key(), sealed, password
 
-    def _signed(self, host: str, key: ec.EllipticCurvePublicKey) -> bytes:
+    def _issue_certificate(self, host: str, key: ec.EllipticCurvePublicKey) -> bytes:
         # node-postgres checks a certificate for an IP address against "localhost".
-        names = [_name(host), _name("localhost")] if host == "127.0.0.1" else [_name(host)]
+        names = (
+            [_build_general_name(host), _build_general_name("localhost")]
+            if host == "127.0.0.1"
+            else [_build_general_name(host)]
+        )
         made = (
-            self._begun(x509.Name([]), key)
+            self._start_certificate(x509.Name([]), key)
             .add_extension(x509.SubjectAlternativeName(names), critical=True)  # RFC 5280, 4.2.1.6: no subject
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
-            .add_extension(_usage(signs_certificates=False), critical=True)
+            .add_extension(_build_key_usage(signs_certificates=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(self._id), critical=False)
         )
         return made.sign(self._key, hashes.SHA256()).public_bytes(_PEM)
 
-    def _begun(self, subject: x509.Name, key: ec.EllipticCurvePublicKey) -> x509.CertificateBuilder:
+    def _start_certificate(self, subject: x509.Name, key: ec.EllipticCurvePublicKey) -> x509.CertificateBuilder:
         now = datetime.datetime.now(datetime.UTC)
         return (
             x509.CertificateBuilder()
@@ -107,11 +111,11 @@ class Authority:
             .public_key(key)
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - _DAY)
-            .not_valid_after(now + _VALID)
+            .not_valid_after(now + _VALIDITY)
         )
 
 
-def _usage(*, signs_certificates: bool) -> x509.KeyUsage:
+def _build_key_usage(*, signs_certificates: bool) -> x509.KeyUsage:
     return x509.KeyUsage(
         digital_signature=not signs_certificates,
         content_commitment=False,
@@ -125,7 +129,7 @@ def _usage(*, signs_certificates: bool) -> x509.KeyUsage:
     )
 
 
-def _name(host: str) -> x509.GeneralName:
+def _build_general_name(host: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ip_address(host))
     except ValueError:
@@ -133,7 +137,7 @@ def _name(host: str) -> x509.GeneralName:
 
 
 @contextmanager
-def _path_of(data: bytes) -> Iterator[str]:
+def _temporary_file(data: bytes) -> Iterator[str]:
     if sys.platform == "linux" and hasattr(os, "memfd_create"):
         with os.fdopen(os.memfd_create("certificate", os.MFD_CLOEXEC), "wb") as file:
             file.write(data)

@@ -14,12 +14,12 @@ from http.client import HTTPException, HTTPResponse
 from typing import Final
 from urllib.request import HTTPErrorProcessor, Request, build_opener
 
-NAMED: Final = re.compile(r"\$(?:(\w+)|\{(\w+)\})", re.ASCII)
+VARIABLE_PATTERN: Final = re.compile(r"\$(?:(\w+)|\{(\w+)\})", re.ASCII)
 
-_LONGEST: Final = 1 << 20  # bytes; an event stream has no end
+_MAX_RESPONSE_BYTES: Final = 1 << 20  # bytes; an event stream has no end
 
 
-class _AsItIs(HTTPErrorProcessor):
+class _PassThroughErrors(HTTPErrorProcessor):
     """Passes on redirections and errors like any other answer."""
 
     def http_response(self, request: Request, response: HTTPResponse) -> HTTPResponse:
@@ -33,18 +33,18 @@ def main() -> None:
     marks = {name: os.environ[name] for name in asked["names"] if name in os.environ}
 
     def filled(text: str) -> str:
-        return NAMED.sub(lambda found: marks.get(found[1] or found[2], found[0]), text)
+        return VARIABLE_PATTERN.sub(lambda found: marks.get(found[1] or found[2], found[0]), text)
 
     try:
         headers = {name: filled(text) for name, text in asked["headers"].items()}
         body = None if asked["body"] is None else asked["body"].encode()
         request = Request(filled(asked["url"]), body, headers, method=asked["method"])  # noqa: S310 - it is https
-        answer = build_opener(_AsItIs).open(request)
+        answer = build_opener(_PassThroughErrors).open(request)
     except (OSError, ValueError, HTTPException) as error:
         _write(json.dumps({"error": str(error)}).encode() + b"\n")
         return
     _write(json.dumps({"status": answer.status, "headers": dict(answer.headers.items())}).encode() + b"\n")
-    room = _LONGEST
+    room = _MAX_RESPONSE_BYTES
     try:
         while room > 0 and (chunk := answer.read1(room)):
             _write(chunk)

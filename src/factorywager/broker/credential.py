@@ -9,7 +9,7 @@ from ..model.named_tuple import NamedTuple
 from ..project.manifest.requests import AllowedRequest
 
 
-class Credential(NamedTuple):
+class BrokerCredential(NamedTuple):
     """A project variable or a tool's login, with its placeholder and rules.
 
     Attributes:
@@ -35,17 +35,17 @@ class Credential(NamedTuple):
         return f"Credential({self.name})"
 
 
-class Credentials(Protocol):
+class CredentialSource(Protocol):
     """The source of the broker's credentials. All methods except `get_cached` are called on worker threads."""
 
-    def now(self) -> Sequence[Credential]:
+    def get_cached(self) -> Sequence[BrokerCredential]:
         """The credentials as they were read last; costs nothing."""
 
-    def renewed(self) -> Sequence[Credential]:
+    def reload(self) -> Sequence[BrokerCredential]:
         """The credentials, read again from the project's file and the store: after a refusal, and after a 401.
 
         A failure to read leaves them as they were.
         """
 
-    def note(self, outcome: str, name: str, request: str) -> None:
+    def record_use(self, outcome: str, name: str, request: str) -> None:
         """Keep a record that a request has ``used`` a value, or was ``refused`` one."""

@@ -8,11 +8,11 @@ from hmac import compare_digest
 from typing import Final
 from urllib.parse import SplitResult, urlsplit
 
-from ..detection.login import SCHEME, Login, account_of, login_of, without_login
+from ..detection.login import SCHEME, Login, find_userinfo, parse_login, strip_login
 from ..model.named_tuple import NamedTuple
 from ..project.manifest.requests import AllowedRequest
-from .credential import Credential
-from .refusal import Refusal, no_rule, not_stored
+from .credential import BrokerCredential
+from .refusal import Rejection, no_rule_error, not_stored_error
 
 POSTGRESQL, REDIS = "PostgreSQL", "Redis"
 _ENGINES: Final = (
@@ -21,7 +21,7 @@ _ENGINES: Final = (
 )
 
 
-class Database(NamedTuple):
+class DatabaseTarget(NamedTuple):
     """The database server that a secret's URL points to.
 
     Attributes:
@@ -44,24 +44,26 @@ class Database(NamedTuple):
         return f"Database({self.request})"
 
 
-def database_of(value: bytes | None) -> Database | None:
+def parse_database_url(value: bytes | None) -> DatabaseTarget | None:
     """The database to which a value leads; ``None`` for any other value, and for several servers."""
     text = (value or b"").decode(errors="replace").strip()
     scheme = SCHEME.match(text)
-    if scheme is None or scheme["jdbc"] or account_of(text) is None:
+    if scheme is None or scheme["jdbc"] or find_userinfo(text) is None:
         return None
     for engine, schemes, usual in _ENGINES:
         if schemes.fullmatch(scheme["name"]):
             try:
-                url = urlsplit(without_login(text))
+                url = urlsplit(strip_login(text))
                 host, port = url.hostname or "", url.port or usual
             except ValueError:
                 return None
-            return Database(engine, host, port, login_of(text), url) if host and "," not in host else None
+            return DatabaseTarget(engine, host, port, parse_login(text), url) if host and "," not in host else None
     return None
 
 
-def reached(placeholder: bytes, engine: str, credentials: Iterable[Credential]) -> tuple[Credential, Database]:
+def authorize_database(
+    placeholder: bytes, engine: str, credentials: Iterable[BrokerCredential]
+) -> tuple[BrokerCredential, DatabaseTarget]:
     """The credential with this placeholder, and the database to which its value leads.
 
     Raises:
@@ -70,12 +72,12 @@ def reached(placeholder: bytes, engine: str, credentials: Iterable[Credential]) 
     known = (each for each in credentials if compare_digest(each.placeholder.encode(), placeholder))
     credential = next(known, None)
     if credential is None:
-        raise Refusal(403, "the password is not a placeholder from this broker")
+        raise Rejection(403, "the password is not a placeholder from this broker")
     if credential.value is None:
-        raise not_stored(credential, "")
-    database = database_of(credential.value)
+        raise not_stored_error(credential, "")
+    database = parse_database_url(credential.value)
     if database is None or database.engine != engine:
-        raise Refusal(403, f"{credential.name} is not a {engine} URL with a single server")
+        raise Rejection(403, f"{credential.name} is not a {engine} URL with a single server")
     if database.request not in map(str, credential.requests):
-        raise no_rule(credential, "", database.host, database.port, "", "")
+        raise no_rule_error(credential, "", database.host, database.port, "", "")
     return credential, database

@@ -10,10 +10,10 @@ from ..errors import ArgumentValueError
 from ..matching.tls_names import is_tls_option
 from ..transports.database_tls.client_defaults import read_libpq_defaults
 from ..transports.database_tls.options import split_options
-from .database import POSTGRESQL, database_of
+from .database import POSTGRESQL, parse_database_url
 
 # What overrides a client's own defaults for the unencrypted connection to the broker.
-_TO_BROKER: Final = {
+_BROKER_TLS_OPTIONS: Final = {
     "sslmode": "disable",
     "channel_binding": "disable",
     "require_auth": "password",
@@ -21,7 +21,7 @@ _TO_BROKER: Final = {
 }
 
 
-def at_broker(
+def rewrite_database_url(
     value: bytes | None, placeholder: str, proxy: str, environment: Mapping[str, str], bundle: str = ""
 ) -> str | None:
     """The URL that a program gets for a database's: it leads to the broker, which speaks TLS in its place.
@@ -31,7 +31,7 @@ def at_broker(
         environment: the variables from which the broker takes TLS defaults.
         bundle: the CA bundle that has the broker's CA.
     """
-    database = database_of(value)
+    database = parse_database_url(value)
     if database is None:
         return None
     url, user = database.url, quote(database.login.user or "", safe="")
@@ -54,7 +54,7 @@ def _override_defaults(url: SplitResult, environment: Mapping[str, str], bundle:
     except ArgumentValueError:
         return []  # reported when the program connects
     defaults = {name: text for _, options in sources for name, text in options}
-    overrides = {name: text for name, text in _TO_BROKER.items() if name in defaults}
+    overrides = {name: text for name, text in _BROKER_TLS_OPTIONS.items() if name in defaults}
     if defaults.get("sslrootcert") == "system":  # libpq allows it with verify-full only
         overrides |= {"sslmode": "disable", "sslrootcert": ""}
     elif bundle and "sslrootcert" in defaults and (overrides or "PGSSLROOTCERT" in environment):

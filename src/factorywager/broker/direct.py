@@ -14,7 +14,7 @@ from .hosts import LOOPBACK_NAMES, HostPolicy, list_loopback_ports
 from .name_server import NameServer
 from .streams import Stream, accept_clients
 
-_BETWEEN_CHECKS: Final = 0.2  # seconds; a connection to a closed loopback port never reaches the broker
+_POLL_INTERVAL: Final = 0.2  # seconds; a connection to a closed loopback port never reaches the broker
 
 
 class DirectConnections:
@@ -51,7 +51,7 @@ class DirectConnections:
                         for listener in {*sockets.list_open()} - serving:
                             serving.add(listener)
                             group.create_task(accept_clients(listener, self._accept))
-                    await asyncio.sleep(_BETWEEN_CHECKS)
+                    await asyncio.sleep(_POLL_INTERVAL)
                     await refresh()
         finally:
             loop.remove_reader(sockets.names)

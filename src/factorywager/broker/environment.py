@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Final, NoReturn
 from ..errors import AccessDeniedError
 from ..model.named_tuple import NamedTuple
 from ..model.settings import BROKER
-from ..transports.files.reading import read_found
+from ..transports.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     from ..project.manifest.requests import AllowedRequest
 
 # OpenSSL's with Python, Go and Rust; curl's; that of requests and boto3; Node's; git's; pip's; npm's; Cargo's; Deno's;
 # the AWS command's; gRPC's in all languages but Go and Java.
-_AUTHORITIES: Final = (
+_CA_VARIABLES: Final = (
     "SSL_CERT_FILE",
     "CURL_CA_BUNDLE",
     "REQUESTS_CA_BUNDLE",
@@ -34,24 +34,27 @@ _AUTHORITIES: Final = (
     "AWS_CA_BUNDLE",
     "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH",
 )
-_OF_GRPC: Final = (b"grpc_proxy", b"no_grpc_proxy")  # they count before the others (grpc's environment_variables.md)
-OWN_SERVERS: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
-_LONGEST: Final = 1 << 24  # bytes of a file with authorities
+_GRPC_PROXY_VARIABLES: Final = (
+    b"grpc_proxy",
+    b"no_grpc_proxy",
+)  # they count before the others (grpc's environment_variables.md)
+LOOPBACK_NO_PROXY: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
+_MAX_BUNDLE_BYTES: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 # Commands that give a value to their caller, or decide what it may do.
-_GIVING: Final = frozenset(
+_REVEALING_COMMANDS: Final = frozenset(
     {"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui", "ssh", "forward"}
 )
-_GIVING_OPTIONS: Final = {
+_REVEALING_OPTIONS: Final = {
     **dict.fromkeys(("list", "set", "generate-jwt"), ("show",)),
     **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files
     "vault backup": ("sheet", "split"),
 }
-_DECIDING: Final = frozenset({"allow", "rule add"})
+_POLICY_COMMANDS: Final = frozenset({"allow", "rule add"})
 
 
-class Authorities(NamedTuple):
+class CaBundle(NamedTuple):
     """The CA certificates that the caller trusts.
 
     Attributes:
@@ -65,23 +68,23 @@ class Authorities(NamedTuple):
     paths: list[str]
 
 
-def authorities(environment: Mapping[str, str]) -> Authorities:
+def collect_ca_bundle(environment: Mapping[str, str]) -> CaBundle:
     """The authorities that programs with this environment trust: those that it names, and else the system's.
 
     On Windows, programs trust the system's in either case.
     """
     from ..transports.system_cas import list_system_bundles
-    from .tool_authorities import list_configured_authorities
+    from .tool_authorities import list_configured_ca_files
 
     found: dict[bytes, None] = {}
     warnings = []
     named: dict[str, list[str]] = {}
-    for variable in _AUTHORITIES:
+    for variable in _CA_VARIABLES:
         if path := environment.get(variable):
             named.setdefault(path, []).append(variable)
     paths = []
     for path, variables in named.items():
-        certificates = _read(path)
+        certificates = _read_certificates(path)
         if certificates:
             paths.append(path)
             found.update(dict.fromkeys(certificates))
@@ -93,20 +96,20 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
         found.update(dict.fromkeys(read_roots()))
     elif environment.get("SSL_CERT_FILE") not in paths:
         for path in list_system_bundles():
-            if path and (certificates := _read(path)):
+            if path and (certificates := _read_certificates(path)):
                 paths.append(path)
                 found.update(dict.fromkeys(certificates))
                 break
         else:
             warnings.append("cannot find the system's CA certificates; set SSL_CERT_FILE to your CA bundle")
-    found |= {each: None for path in list_configured_authorities(environment) for each in _read(path)}
+    found |= {each: None for path in list_configured_ca_files(environment) for each in _read_certificates(path)}
     for directory in environment.get("SSL_CERT_DIR", "").split(os.pathsep):
         if directory and directory not in map(os.path.dirname, paths):  # a system's has each of its bundle again
-            found.update(dict.fromkeys(_read(directory)))
-    return Authorities(b"".join(certificate + b"\n" for certificate in found), warnings, paths)
+            found.update(dict.fromkeys(_read_certificates(directory)))
+    return CaBundle(b"".join(certificate + b"\n" for certificate in found), warnings, paths)
 
 
-def _read(path: str) -> list[bytes]:
+def _read_certificates(path: str) -> list[bytes]:
     """The certificates in a file, or in the files of a directory."""
     try:
         paths = sorted(os.path.join(path, name) for name in os.listdir(path)) if os.path.isdir(path) else [path]
@@ -115,13 +118,13 @@ def _read(path: str) -> list[bytes]:
     found = []
     for each in paths:
         try:
-            found += _CERTIFICATE.findall(read_found(each, _LONGEST))
+            found += _CERTIFICATE.findall(read_regular_file(each, _MAX_BUNDLE_BYTES))
         except OSError:
             continue
     return found
 
 
-def through(
+def build_proxy_environment(
     environment: Mapping[bytes, bytes],
     proxy: str,
     file: str,
@@ -142,15 +145,15 @@ def through(
         "HTTPS_PROXY": proxy,
         "https_proxy": proxy,
         "NODE_USE_ENV_PROXY": "1",  # from Node 24 on
-        **dict.fromkeys(_AUTHORITIES, file),
+        **dict.fromkeys(_CA_VARIABLES, file),
         BROKER: proxy,
     }
     others = {name: os.fsencode(file) for name, value in environment.items() if value in replaced}
     ours = {_fold_case(name.encode()): os.fsencode(value) for name, value in variables.items()}
-    dropped = {*ours, *map(_fold_case, _OF_GRPC)}
+    dropped = {*ours, *map(_fold_case, _GRPC_PROXY_VARIABLES)}
     for name, value in environment.items():
         if _fold_case(name) in (b"NO_PROXY", b"no_proxy"):
-            others[name] = os.fsencode(_without(os.fsdecode(value), rules))
+            others[name] = os.fsencode(_filter_no_proxy(os.fsdecode(value), rules))
     return {name: value for name, value in {**environment, **others}.items() if _fold_case(name) not in dropped} | ours
 
 
@@ -159,45 +162,47 @@ def _fold_case(name: bytes) -> bytes:
     return name.upper() if os.name == "nt" else name
 
 
-def _without(exceptions: str, rules: Sequence[AllowedRequest]) -> str:
+def _filter_no_proxy(exceptions: str, rules: Sequence[AllowedRequest]) -> str:
     """What ``NO_PROXY`` says, without the servers that rules name.  The broker itself follows all of it."""
     kept = []
     for each in exceptions.replace(",", " ").split():
-        if not any(_has(each, rule) for rule in rules):
+        if not any(_exempts_rule(each, rule) for rule in rules):
             kept.append(each)
         elif each == "*":
-            kept.append(OWN_SERVERS)
+            kept.append(LOOPBACK_NO_PROXY)
     return ",".join(kept)
 
 
-def _has(exception: str, rule: AllowedRequest) -> bool:
-    from ..transports.http_network import is_here, is_spared  # most environments need none of it
+def _exempts_rule(exception: str, rule: AllowedRequest) -> bool:
+    from ..transports.http_network import is_localhost, matches_no_proxy  # most environments need none of it
 
-    if is_here(rule.host):  # requests without TLS need the exception
+    if is_localhost(rule.host):  # requests without TLS need the exception
         return False
-    return is_spared(rule.host.replace("*", "any"), rule.port, exception) or rule.reaches(exception.lower(), rule.port)
+    return matches_no_proxy(rule.host.replace("*", "any"), rule.port, exception) or rule.matches_server(
+        exception.lower(), rule.port
+    )
 
 
-def refuse(command: str, options: object) -> None:
+def check_command_allowed(command: str, options: object) -> None:
     """Refuse commands that a program behind the broker must not use.  This prevents accidents, and nothing more.
 
     Raises:
         AccessDeniedError: it is one of them.
     """
-    giving = [f"--{name}" for name in _GIVING_OPTIONS.get(command, ()) if getattr(options, name)]
-    if command in _GIVING or giving:
-        _refuse(
+    giving = [f"--{name}" for name in _REVEALING_OPTIONS.get(command, ()) if getattr(options, name)]
+    if command in _REVEALING_COMMANDS or giving:
+        _reject(
             " ".join([command, *giving]),
             "is disabled under `fw run --broker` because it would reveal secrets",
             "use the placeholder in the environment variable; the broker replaces it in allowed requests",
         )
-    if command in _DECIDING:
-        _refuse(
+    if command in _POLICY_COMMANDS:
+        _reject(
             command,
             "is disabled under `fw run --broker`",
             "run it in another terminal; if you are an agent, ask the user to do so",
         )
 
 
-def _refuse(command: str, why: str, hint: str) -> NoReturn:
+def _reject(command: str, why: str, hint: str) -> NoReturn:
     raise AccessDeniedError(f"`fw {command}` {why}", hint=hint)

@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from ..model.fields import InvalidError
+from ..model.fields import InvalidValueError
 from ..project.manifest.compiled import Manifest
 from ..project.manifest.requests import AllowedRequest, parse_host
-from .refusal import Refusal, spell_rule_command
+from .refusal import Rejection, format_rule_command
 
 HTTP, HTTPS = 80, 443
 LOOPBACK_NAMES: Final = ("localhost", "127.0.0.1", "::1")
@@ -22,7 +22,7 @@ class HostPolicy:
 
     suggests_rules = True  # whether a refusal has the command that allows the server
 
-    def passes(self, host: str, port: int) -> bool:
+    def allows(self, host: str, port: int) -> bool:
         """Whether a server that no rule names may be reached."""
         return True
 
@@ -43,32 +43,32 @@ class HostPolicy:
 
     def record_blocked(self, host: str, port: int) -> str:
         """Record a blocked connection, and return the server's name for messages.  Called on a worker thread."""
-        return name_server(host, port)
+        return format_server(host, port)
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:
         """Have the user told that these ports of this machine cannot be forwarded into the sandbox."""
 
 
-class BlockedHost(Refusal):
+class BlockedHostRejection(Rejection):
     """The policy does not let the command reach a server."""
 
     def __init__(self, server: str, why: str = "is not an allowed host", *, suggests_rule: bool = True) -> None:
-        super().__init__(403, f"{server} {why}", spell_host_command(server) if suggests_rule else "")
+        super().__init__(403, f"{server} {why}", format_host_command(server) if suggests_rule else "")
 
 
-def name_server(host: str, port: int) -> str:
+def format_server(host: str, port: int) -> str:
     """The entry of ``hosts`` that allows a server."""
     name = f"[{host}]" if ":" in host else host.removesuffix(".")
     return name if port in (HTTP, HTTPS) else f"{name}:{port}"
 
 
-def spell_host_command(server: str) -> str:
+def format_host_command(server: str) -> str:
     """The command that allows a server; empty if ``hosts`` cannot express it, or only with a whole top-level domain."""
     try:
         host = parse_host(server).host
-    except InvalidError:
+    except InvalidValueError:
         return ""
-    return "" if host.startswith("*.") and "." not in host[2:] else spell_rule_command("--host", server)
+    return "" if host.startswith("*.") and "." not in host[2:] else format_rule_command("--host", server)
 
 
 def list_allowed_hosts(manifest: Manifest, handed: Mapping[str, Any]) -> list[str]:
@@ -82,14 +82,14 @@ def is_listed(hosts: Iterable[str], host: str, port: int) -> bool:
     for text in hosts:
         entry = parse_host(text)
         name = entry.host if entry.host in LOOPBACK_NAMES and host in LOOPBACK_NAMES else host
-        if port in _list_ports(text, entry.port) and entry.reaches(name, entry.port):
+        if port in _list_ports(text, entry.port) and entry.matches_server(name, entry.port):
             return True
     return False
 
 
 def is_allowed(hosts: Iterable[str], rules: Iterable[AllowedRequest], host: str, port: int) -> bool:
     """Whether a server that was blocked no longer is.  A rule allows only TLS, which other ports may not speak."""
-    return is_listed(hosts, host, port) or (port == HTTPS and any(rule.reaches(host, port) for rule in rules))
+    return is_listed(hosts, host, port) or (port == HTTPS and any(rule.matches_server(host, port) for rule in rules))
 
 
 def list_loopback_ports(hosts: Iterable[str]) -> list[tuple[str, int]]:

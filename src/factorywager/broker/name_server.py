@@ -15,9 +15,9 @@ from typing import Final
 
 from ..transports.redirection import NAME_SERVER
 
-_MOST_NAMES: Final = 1 << 16
+_MAX_NAMES: Final = 1 << 16
 _LABEL: Final = re.compile(rb"[\w-]{1,63}")
-_LONGEST_NAME: Final = 255  # bytes in a message (RFC 1035, 2.3.4)
+_MAX_NAME_BYTES: Final = 255  # bytes in a message (RFC 1035, 2.3.4)
 _HEADER: Final = 12
 _A_RECORD: Final = b"\0\1\0\1"  # type A, class IN
 _SERVER_FAILURE, _NO_SUCH_NAME = 2, 3
@@ -51,7 +51,7 @@ class NameServer:
         if len(query) < end + 5 or query[2] & 0xF8 or query[4:6] != b"\0\1":
             return b""
         question, record, code = query[_HEADER : end + 5], b"", 0
-        if not labels or end - _HEADER >= _LONGEST_NAME or not all(map(_LABEL.fullmatch, labels)):
+        if not labels or end - _HEADER >= _MAX_NAME_BYTES or not all(map(_LABEL.fullmatch, labels)):
             code = _NO_SUCH_NAME
         elif question.endswith(_A_RECORD):
             if address := self._assign_address(b".".join(labels).decode().lower()):
@@ -64,7 +64,7 @@ class NameServer:
     def _assign_address(self, name: str) -> IPv4Address | None:
         if name.rpartition(".")[2] == "localhost":  # RFC 6761, 6.3
             return IPv4Address("127.0.0.1")
-        if name not in self._addresses and len(self._addresses) < _MOST_NAMES:
+        if name not in self._addresses and len(self._addresses) < _MAX_NAMES:
             address = self._addresses[name] = IPv4Address(NAME_SERVER) + len(self._addresses) + 1
             self._names[str(address)] = name
         return self._addresses.get(name)

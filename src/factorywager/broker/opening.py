@@ -10,16 +10,16 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UnavailableError
-from ..transports.http_network import named_proxy, parsed
-from .certificates import Authority
-from .environment import authorities
+from ..transports.http_network import parse_proxy_url, read_proxy_variables
+from .certificates import CertificateAuthority
+from .environment import collect_ca_bundle
 
 if TYPE_CHECKING:
     from ..transports.network_sockets import NetworkSockets
     from ..transports.supervision.private_folder import ValueFiles
 
 
-class Opening:
+class BrokerEndpoint:
     """The listening socket, password and CA of one broker session.
 
     Args:
@@ -41,13 +41,13 @@ class Opening:
 
     def __init__(self, folder: ValueFiles, listener: socket.socket) -> None:
         if find_spec("h11") is None:
-            from ..model.installation import with_extra
+            from ..model.installation import format_extra_hint
 
-            raise UnavailableError("the broker requires the `broker` extra", hint=with_extra("broker"))
-        proxy, _ = named_proxy(os.environ)
+            raise UnavailableError("the broker requires the `broker` extra", hint=format_extra_hint("broker"))
+        proxy, _ = read_proxy_variables(os.environ)
         if proxy:
-            parsed(proxy, "HTTPS_PROXY")
-        of_caller = authorities(os.environ)
+            parse_proxy_url(proxy, "HTTPS_PROXY")
+        of_caller = collect_ca_bundle(os.environ)
         self.network: NetworkSockets | None = None
         if listener.family != socket.AF_INET:
             from ..transports import network_sockets
@@ -56,7 +56,7 @@ class Opening:
             listener = self.network.proxy
         self.listener = listener
         self.password = os.urandom(24).hex()
-        self.authority = Authority()
+        self.authority = CertificateAuthority()
         self.trusted = of_caller.pem.decode()
         self.answer: Mapping[str, Any] = {
             "proxy": f"http://fw:{self.password}@127.0.0.1:{listener.getsockname()[1]}",
@@ -66,5 +66,5 @@ class Opening:
         }
 
 
-def send(channel: socket.socket, document: Mapping[str, Any]) -> None:
+def send_document(channel: socket.socket, document: Mapping[str, Any]) -> None:
     channel.sendall(json.dumps(document).encode() + b"\n")

@@ -36,7 +36,7 @@ _PUBLIC_SEGMENT: Final = re.compile(
 _WORDS: Final = re.compile(r"(?:[A-Za-z][a-z]{0,14}[0-9]{0,2}|[0-9]{1,4})(?:(?:[._-]|%40)[a-z]{1,15}[0-9]{0,2}){0,4}")
 
 
-class Part(NamedTuple):
+class SecretSpan(NamedTuple):
     """The position of one secret part of a structured value.
 
     Attributes:
@@ -49,19 +49,19 @@ class Part(NamedTuple):
     end: int
 
 
-def find_parts(text: str) -> list[Part]:
+def find_parts(text: str) -> list[SecretSpan]:
     """The secret parts, in order; none if the text has no structure that we know."""
     if url := URL.fullmatch(text):
         return [*_find_url_parts(url)]
     if pair := _PAIR.fullmatch(text):
-        return [Part(place, *pair.span(place)) for place in (USER, PASSWORD)]
+        return [SecretSpan(place, *pair.span(place)) for place in (USER, PASSWORD)]
     if not _CONNECTION_STRING.fullmatch(text):
         return []
     fields = [*re.finditer(r"([^=;]+)=([^;]+)", text)]
     secret = [
         each for each in fields if not (_PUBLIC_FIELD.fullmatch(each[1]) and _PUBLIC_FIELD_VALUE.fullmatch(each[2]))
     ]
-    return [Part(f";{each[1]}", *each.span(2)) for each in secret] if len(secret) < len(fields) else []
+    return [SecretSpan(f";{each[1]}", *each.span(2)) for each in secret] if len(secret) < len(fields) else []
 
 
 def is_public_segment(segment: str) -> bool:
@@ -69,15 +69,15 @@ def is_public_segment(segment: str) -> bool:
     return _PUBLIC_SEGMENT.fullmatch(segment) is not None
 
 
-def _find_url_parts(url: re.Match[str]) -> Iterator[Part]:
+def _find_url_parts(url: re.Match[str]) -> Iterator[SecretSpan]:
     text, user, password = url.string, url["user"] or "", url["password"] or ""
     parameters = [*re.compile(r"([^&=]+)=([^&]+)").finditer(text, *url.span("query"))] if url["query"] else []
     # Without a recognizable credential, any word could be the secret, such as the topic in ntfy.sh/TOPIC.
     has_credential = bool(user or password) or any(_SECRET_PARAMETER.fullmatch(each[1]) for each in parameters)
     if user and not (len(password) >= 8 and password != "x-oauth-basic" and _WORDS.fullmatch(user)):  # noqa: S105
-        yield Part(USER, *url.span("user"))
+        yield SecretSpan(USER, *url.span("user"))
     if password:
-        yield Part(PASSWORD, *url.span("password"))
+        yield SecretSpan(PASSWORD, *url.span("password"))
     segments = [
         each
         for each in (re.compile("[^/]+").finditer(text, *url.span("path")) if url["path"] else ())
@@ -86,8 +86,8 @@ def _find_url_parts(url: re.Match[str]) -> Iterator[Part]:
         and not (user and each[0].isdigit())  # the project in a Sentry DSN
     ]
     if segments:
-        yield Part(PATH, segments[0].start(), segments[-1].end())
+        yield SecretSpan(PATH, segments[0].start(), segments[-1].end())
     for each in parameters:
         is_plain = has_credential and _PLAIN_VALUE.fullmatch(each[2]) and not _SECRET_PARAMETER.fullmatch(each[1])
         if not is_plain and not _PUBLIC_PARAMETER.fullmatch(each[1]):
-            yield Part(f"?{each[1]}", *each.span(2))
+            yield SecretSpan(f"?{each[1]}", *each.span(2))

@@ -1,21 +1,21 @@
-"""`PlainForwarding`: forwards plain HTTP requests.  No secret is ever added to one."""
+"""`PlainHttpForwarder`: forwards plain HTTP requests.  No secret is ever added to one."""
 
 from __future__ import annotations
 
 import h11
 
-from .exchange import Admitted, Request
-from .forwarding import Forwarding, Peer
+from .exchange import AdmittedRequest, ClientRequest
+from .forwarding import Forwarder, HttpPeer
 from .hosts import HTTP
-from .refusal import Refusal
+from .refusal import Rejection
 
 
-class PlainForwarding(Forwarding):
+class PlainHttpForwarder(Forwarder):
     """Forwards `http://` requests directly, or through the user's HTTP proxy."""
 
-    def _admit_unchanged(self, request: Request) -> Admitted:
+    def _admit_unchanged(self, request: ClientRequest) -> AdmittedRequest:
         if not request.target.startswith("/"):  # in a URL for a proxy, it could change the host
-            raise Refusal(400, "invalid HTTP/1.1 request")
+            raise Rejection(400, "invalid HTTP/1.1 request")
         name = f"[{request.host}]" if ":" in request.host else request.host
         server = name if request.port == HTTP else f"{name}:{request.port}"
         names = {name.lower() for name, _ in request.headers}
@@ -25,10 +25,10 @@ class PlainForwarding(Forwarding):
         headers = [(b"Host", server.encode()), *(each for each in request.headers if each[0].lower() not in dropped)]
         proxy = self._routes.find_proxy(request.host, request.port, plain=True)
         if proxy is None:
-            return Admitted(request.target, headers, (), {})
+            return AdmittedRequest(request.target, headers, (), {})
         if proxy.login is not None:
             headers.append((b"Proxy-Authorization", proxy.login.encode()))
-        return Admitted(f"http://{server}{request.target}", headers, (), {})
+        return AdmittedRequest(f"http://{server}{request.target}", headers, (), {})
 
-    async def _connect(self, host: str, port: int) -> Peer:
-        return Peer(await self._routes.connect(host, port, plain=True), h11.CLIENT)
+    async def _connect(self, host: str, port: int) -> HttpPeer:
+        return HttpPeer(await self._routes.connect(host, port, plain=True), h11.CLIENT)

@@ -18,16 +18,16 @@ from ..transports.database_tls.options import read_tls_policy
 from ..transports.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
 from ..transports.postgresql import messages
 from ..transports.postgresql.proof import PasswordProof
-from ..transports.sockets import tls_failure
-from .database import POSTGRESQL, Database
-from .refusal import Refusal
-from .routes import Routes, refusing
+from ..transports.sockets import describe_tls_error
+from .database import POSTGRESQL, DatabaseTarget
+from .refusal import Rejection
+from .routes import Connector, reject_on_error
 from .streams import Stream, tunnel
-from .values import Values
+from .values import CredentialInjector
 
-_LONGEST_START: Final = 10_000  # bytes, as for the server (`MAX_STARTUP_PACKET_LENGTH` in its pqcomm.h)
-_LONGEST: Final = 1 << 20  # bytes of a message before the session is ready
-_PATIENCE: Final = 30  # seconds for a login
+_MAX_STARTUP_BYTES: Final = 10_000  # bytes, as for the server (`MAX_STARTUP_PACKET_LENGTH` in its pqcomm.h)
+_MAX_MESSAGE_BYTES: Final = 1 << 20  # bytes of a message before the session is ready
+_LOGIN_TIMEOUT: Final = 30  # seconds for a login
 
 
 class _Peer:
@@ -37,20 +37,20 @@ class _Peer:
         self.stream = stream
         self.rest = b""
 
-    async def start(self) -> bytes:
+    async def read_startup(self) -> bytes:
         """A client's first message, which has no kind; its length is left out."""
-        (size,) = unpack("!I", await self._exactly(4))
-        if not 8 <= size <= _LONGEST_START:
+        (size,) = unpack("!I", await self._read_exactly(4))
+        if not 8 <= size <= _MAX_STARTUP_BYTES:
             raise ConnectionResetError
-        return await self._exactly(size - 4)
+        return await self._read_exactly(size - 4)
 
-    async def message(self) -> tuple[bytes, bytes]:
-        kind, size = unpack("!cI", await self._exactly(5))
-        if not 4 <= size <= _LONGEST:
+    async def read_message(self) -> tuple[bytes, bytes]:
+        kind, size = unpack("!cI", await self._read_exactly(5))
+        if not 4 <= size <= _MAX_MESSAGE_BYTES:
             raise ConnectionResetError
-        return kind, await self._exactly(size - 4)
+        return kind, await self._read_exactly(size - 4)
 
-    async def _exactly(self, size: int) -> bytes:
+    async def _read_exactly(self, size: int) -> bytes:
         while len(self.rest) < size:
             if not (data := await self.stream.read()):
                 raise ConnectionResetError
@@ -59,77 +59,79 @@ class _Peer:
         return found
 
 
-class PostgreSqlSessions:
+class PostgreSqlProxy:
     """Authenticates and relays the PostgreSQL connections of one broker.
 
     Args:
         tls: returns the context for a client that asks for TLS.
     """
 
-    def __init__(self, routes: Routes, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, routes: Connector, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
         self._tls = tls
         self._routes = routes
         self._environment = environment
-        self._cancelable: dict[bytes, Database] = {}  # by the key with which a client cancels its query
+        self._cancelable: dict[bytes, DatabaseTarget] = {}  # by the key with which a client cancels its query
 
-    async def serve(self, stream: Stream, values: Values) -> None:
+    async def serve(self, stream: Stream, values: CredentialInjector) -> None:
         """Serve a client to its end.
 
         Raises:
             ConnectionResetError: it has gone.
         """
         client = _Peer(stream)
-        while (start := await client.start()) in messages.ENCRYPTIONS:
+        while (start := await client.read_startup()) in messages.ENCRYPTIONS:
             # Bytes that came with the request must not pass for encrypted ones.
-            if messages.started(start) == messages.ASK_FOR_TLS and stream.tls is None and not client.rest:
+            if messages.add_length(start) == messages.SSL_REQUEST and stream.tls is None and not client.rest:
                 await stream.write(b"S")
-                await stream.secure(self._tls())
+                await stream.start_tls(self._tls())
             else:
                 await stream.write(b"N")
         if start.startswith(messages.CANCEL):
-            with suppress(Refusal, FactoryWagerError, OSError):  # the protocol has no answer for it
+            with suppress(Rejection, FactoryWagerError, OSError):  # the protocol has no answer for it
                 await self._cancel(start)
             return
-        await stream.write(messages.demand(messages.WANTS_PASSWORD))
-        _, password = await client.message()
+        await stream.write(messages.auth_request(messages.AUTH_PASSWORD))
+        _, password = await client.read_message()
         try:
-            credential, database = await values.database(password.removesuffix(b"\0"), POSTGRESQL)
-            server, key = await self._opened(stream, database, start)
-        except Refusal as refusal:
-            await stream.write(messages.refusal(*refusal.text.split("\n", 1)))
+            credential, database = await values.admit_database(password.removesuffix(b"\0"), POSTGRESQL)
+            server, key = await self._open_session(stream, database, start)
+        except Rejection as refusal:
+            await stream.write(messages.fatal_error(*refusal.text.split("\n", 1)))
             return
         if key is None:  # the server has refused the login, and the client knows why
             server.close()
-            await values.doubted()
+            await values.reload_if_due()
             return
-        values.noted(credential, database.request)
+        values.record_use(credential, database.request)
         self._cancelable[key] = database
         try:
             await tunnel(stream, server)
         finally:
             self._cancelable.pop(key, None)
 
-    async def _opened(self, stream: Stream, database: Database, start: bytes) -> tuple[Stream, bytes | None]:
+    async def _open_session(
+        self, stream: Stream, database: DatabaseTarget, start: bytes
+    ) -> tuple[Stream, bytes | None]:
         """A session with the server, and its key; ``None`` if the server refuses the login.
 
         Raises:
             Refusal: there is no session, and the client does not know why.
         """
-        with refusing(database.host):
+        with reject_on_error(database.host):
             policy = read_tls_policy("postgresql", database.url, self._environment)
             while True:  # at most twice
                 server = await self._connect(database, policy)
                 encrypted = server.tls is not None
                 try:
-                    async with asyncio.timeout(_PATIENCE):
-                        return server, await _logged_in(stream, _Peer(server), database, start, policy)
+                    async with asyncio.timeout(_LOGIN_TIMEOUT):
+                        return server, await _log_in(stream, _Peer(server), database, start, policy)
                 except BaseException as error:
-                    server.break_off()
+                    server.abort()
                     if not isinstance(error, UnverifiedServerError):
                         raise
                 policy = policy.require_verification(database.request, encrypted=encrypted)
 
-    async def _connect(self, database: Database, policy: TlsPolicy) -> Stream:
+    async def _connect(self, database: DatabaseTarget, policy: TlsPolicy) -> Stream:
         """A connection to the server, with TLS as the policy requires.
 
         Raises:
@@ -137,15 +139,15 @@ class PostgreSqlSessions:
         """
         server = await self._routes.connect(database.host, database.port, direct=True)
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_LOGIN_TIMEOUT):
                 await _start_tls(server, database, policy)
                 return server
         except BaseException as error:
-            server.break_off()
+            server.abort()
             if not isinstance(error, ssl.SSLCertVerificationError):
                 raise
             if policy.mode != TlsMode.PREFER:
-                raise policy.explain_unverified(tls_failure(error, database.host)) from None
+                raise policy.explain_unverified(describe_tls_error(error, database.host)) from None
         return await self._connect(database, policy._replace(mode=TlsMode.DISABLE))  # as libpq does
 
     async def _cancel(self, start: bytes) -> None:
@@ -155,24 +157,24 @@ class PostgreSqlSessions:
             return
         server = await self._connect(database, read_tls_policy("postgresql", database.url, self._environment))
         try:
-            await server.write(messages.started(start))
+            await server.write(messages.add_length(start))
             await server.read()  # it ends the connection when it has done that
         finally:
             server.close()
 
 
-async def _start_tls(server: Stream, database: Database, policy: TlsPolicy) -> None:
+async def _start_tls(server: Stream, database: DatabaseTarget, policy: TlsPolicy) -> None:
     if policy.mode == TlsMode.DISABLE:
         return
-    await server.write(messages.ASK_FOR_TLS)
+    await server.write(messages.SSL_REQUEST)
     if await server.read() == b"S":
-        await server.secure(create_tls_context(policy), database.host)
+        await server.start_tls(create_tls_context(policy), database.host)
     else:
         policy.check_unencrypted(database.request)
 
 
-async def _logged_in(
-    client: Stream, server: _Peer, database: Database, start: bytes, policy: TlsPolicy
+async def _log_in(
+    client: Stream, server: _Peer, database: DatabaseTarget, start: bytes, policy: TlsPolicy
 ) -> bytes | None:
     """Log in, and pass on what the server says until the session is ready.
 
@@ -185,10 +187,10 @@ async def _logged_in(
         UnverifiedServerError: see `PasswordProof.answer`.
     """
     proof = PasswordProof(database.login, database.request, policy, server.stream.tls, in_clear=True)
-    await server.stream.write(messages.started(messages.named(start, database.login.user or "")))
+    await server.stream.write(messages.add_length(messages.replace_user(start, database.login.user or "")))
     key = held = b""
     while True:
-        kind, body = await server.message()
+        kind, body = await server.read_message()
         if kind == messages.AUTHENTICATION and (answer := proof.answer(body)) is not None:
             await server.stream.write(answer)
             continue

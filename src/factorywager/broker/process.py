@@ -19,18 +19,18 @@ from typing import Any, Final
 from ..errors import PlatformError
 from ..model.named_tuple import NamedTuple
 from ..transports.descendants import create_mark, set_mark
-from ..transports.detached import Companion
-from ..transports.processes import IMPORT_PATH, Command, python
+from ..transports.detached import CompanionProcess
+from ..transports.processes import IMPORT_PATH, Command, python_argv
 
 # Collecting garbage during the imports would take 5 % of the broker's instructions until it answers.
-CODE: Final = (
+BOOTSTRAP_CODE: Final = (
     "import gc, sys; gc.set_threshold(50_000); sys.path.insert(0, sys.argv.pop())\n"
     "from factorywager.broker.process_main import main; main()"
 )
-_PATIENCE: Final = 60.0  # seconds for the broker to start on a busy machine
+_START_TIMEOUT: Final = 60.0  # seconds for the broker to start on a busy machine
 
 
-class BrokerAnswer(NamedTuple):
+class BrokerConnectionInfo(NamedTuple):
     """What the command needs to reach the broker.
 
     Attributes:
@@ -63,9 +63,11 @@ class BrokerProcess:
     def __init__(
         self, environment: Mapping[str, str], *, debug: bool = False, listener: socket.socket | None = None
     ) -> None:
-        self._companion = Companion(Command(python("-c", CODE, IMPORT_PATH), environment), shown=debug)
+        self._companion = CompanionProcess(
+            Command(python_argv("-c", BOOTSTRAP_CODE, IMPORT_PATH), environment), shown=debug
+        )
         watched, self._held = os.pipe()
-        self._companion.socket.settimeout(_PATIENCE)
+        self._companion.socket.settimeout(_START_TIMEOUT)
         handed = [watched] if listener is None else [watched, listener.fileno()]
         self._mark = create_mark()
         self._previous_mark: int | None = None
@@ -74,7 +76,7 @@ class BrokerProcess:
         os.close(watched)
         self._lines = self._companion.socket.makefile(encoding="ascii")
 
-    def hand_over(self, document: Mapping[str, Any]) -> BrokerAnswer:
+    def hand_over(self, document: Mapping[str, Any]) -> BrokerConnectionInfo:
         """Give it the credentials, or others later.
 
         Raises:
@@ -87,13 +89,13 @@ class BrokerProcess:
             line = ""
         if not line:
             raise PlatformError("the broker failed to start", hint="run again with FACTORYWAGER_DEBUG=1 to see why")
-        self._companion.settle()
+        self._companion.reap_launcher()
         answer = json.loads(line)
         if "error" in answer:
             raise PlatformError(answer["error"], hint=answer["hint"])
-        return BrokerAnswer(**answer)
+        return BrokerConnectionInfo(**answer)
 
-    def leave(self) -> None:
+    def detach(self) -> None:
         """Let it last as long as the command that this process becomes or starts, and what that leaves behind."""
         os.set_inheritable(self._held, True)
         if self._previous_mark is None:

@@ -1,7 +1,7 @@
 """The start of the broker's own process on Linux and macOS; `process.py` is the other end of its socket.
 
-The command of `run` waits only for an `Opening`.  `BrokerSession` is loaded while the command starts; until it serves
-them, the system keeps the command's connections.
+The command of `run` waits only for an `BrokerEndpoint`.  `BrokerSession` is loaded while the command starts; until it
+serves them, the system keeps the command's connections.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from tempfile import gettempdir
 from typing import NoReturn
 
 from ..errors import FactoryWagerError
-from ..transports.files.descriptor import silence
-from ..transports.libc import leave_no_dump
-from ..transports.supervision.child import forked
+from ..transports.files.descriptor import redirect_to_null
+from ..transports.libc import disable_core_dumps
+from ..transports.supervision.child import fork_child
 from ..transports.supervision.files import FolderFiles
-from .opening import Opening, send
+from .opening import BrokerEndpoint, send_document
 
 assert sys.platform != "win32"  # there, `thread.py` runs the broker
 
@@ -29,26 +29,26 @@ def main(places: Mapping[str, int] | None = None) -> None:
     Args:
         places: see `BrokerSession`.
     """
-    leave_no_dump()
-    forked(lambda: _work(places), bound=False)
+    disable_core_dumps()
+    fork_child(lambda: _run_broker(places), bound=False)
     os._exit(0)
 
 
-def _work(places: Mapping[str, int] | None) -> NoReturn:
+def _run_broker(places: Mapping[str, int] | None) -> NoReturn:
     """Answer `run`, and serve its command, until that has ended."""
     folder = None
     try:
         channel = socket.socket(fileno=os.dup(0))
-        silence(0, 1)
+        redirect_to_null(0, 1)
         alive, *listeners = socket.recv_fds(channel, 1, 2)[1]
         folder = FolderFiles(base=gettempdir())  # it forks, so before any thread or value is here
         try:
             listener = socket.socket(fileno=listeners[0]) if listeners else socket.create_server(("127.0.0.1", 0))
-            opening = Opening(folder, listener)
+            opening = BrokerEndpoint(folder, listener)
         except FactoryWagerError as error:
-            send(channel, {"error": error.message, "hint": error.hint})
+            send_document(channel, {"error": error.message, "hint": error.hint})
         else:
-            send(channel, opening.answer)
+            send_document(channel, opening.answer)
             from .session import BrokerSession
 
             BrokerSession(opening, places).serve_process(channel, alive)

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import FactoryWagerError
 from ..model.home import state_directory
-from ..project.location import NAME
+from ..project.location import MANIFEST_NAME
 from ..project.manifest.compiled import Manifest
 from ..project.manifest.requests import AllowedRequest
-from .credential import Credential
+from .credential import BrokerCredential
 from .hosts import HostPolicy, is_allowed, is_listed, list_allowed_hosts
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .project_reader import ProjectReader
 
 # Seconds: a program may repeat a request that no rule allows, and the store need not be asked each time.
-_BETWEEN_READS: Final = 2.0
+_MIN_READ_INTERVAL: Final = 2.0
 
 
 class ProjectCredentials(HostPolicy):
@@ -47,67 +47,67 @@ class ProjectCredentials(HostPolicy):
         self._stamp: Sequence[int] = ()
         self._lock = threading.Lock()
         self._read_at = float("-inf")
-        self._now: Sequence[Credential] = ()
-        self._handed: Mapping[str, Any] = {}
+        self._cached: Sequence[BrokerCredential] = ()
+        self._handover: Mapping[str, Any] = {}
         self._manifest = Manifest({})
 
-    def take(self, handed: Mapping[str, Any]) -> None:
+    def receive(self, handed: Mapping[str, Any]) -> None:
         """Take what `run` hands over: at first all, later other values, such as those of a new lease."""
         with self._lock:
-            if not self._handed:
-                self._handed = handed
+            if not self._handover:
+                self._handover = handed
                 self._manifest = Manifest(handed["manifest"])
                 allowed = os.path.join(state_directory() or "", "allowed")  # `Trust` renames its records into this
-                self._watched = [allowed, os.path.join(handed["root"], NAME)]
+                self._watched = [allowed, os.path.join(handed["root"], MANIFEST_NAME)]
                 self.has_changed()
-            self._now = [
-                Credential(name, mark, None if value is None else value.encode("latin-1"), self._requests(name))
+            self._cached = [
+                BrokerCredential(name, mark, None if value is None else value.encode("latin-1"), self._get_rules(name))
                 for name, (mark, value) in handed["credentials"].items()
             ]
 
-    def now(self) -> Sequence[Credential]:
-        return self._now
+    def get_cached(self) -> Sequence[BrokerCredential]:
+        return self._cached
 
-    def renewed(self, *, only_if_changed: bool = False) -> Sequence[Credential]:
+    def reload(self, *, only_if_changed: bool = False) -> Sequence[BrokerCredential]:
         with self._lock, suppress(FactoryWagerError, OSError):
             if is_changed := self._reader.reload():
                 self._manifest = self._reader.manifest
-                self._now = [each._replace(requests=self._requests(each.name)) for each in self._now]
+                self._cached = [each._replace(requests=self._get_rules(each.name)) for each in self._cached]
                 if self._blocked is not None:
                     self._blocked.forget_allowed()
             elif only_if_changed:
-                return self._now
-            is_missing = any(each.value is None for each in self._now)
-            if is_missing or is_changed or time.monotonic() - self._read_at >= _BETWEEN_READS:
+                return self._cached
+            is_missing = any(each.value is None for each in self._cached)
+            if is_missing or is_changed or time.monotonic() - self._read_at >= _MIN_READ_INTERVAL:
                 self._read_at = time.monotonic()
-                values = self._reader.values([each.name for each in self._now])
-                self._now = [each._replace(value=values.get(each.name, each.value)) for each in self._now]
-        return self._now
+                values = self._reader.read_values([each.name for each in self._cached])
+                self._cached = [each._replace(value=values.get(each.name, each.value)) for each in self._cached]
+        return self._cached
 
-    def note(self, outcome: str, name: str, request: str) -> None:
-        self._reader.note(outcome, name, request)
+    def record_use(self, outcome: str, name: str, request: str) -> None:
+        self._reader.record_use(outcome, name, request)
 
-    def passes(self, host: str, port: int) -> bool:
+    def allows(self, host: str, port: int) -> bool:
         """Whether the project lets its programs reach a server that no rule names."""
-        is_open = self._manifest.agents.get("others") != "refuse" and not self._handed["contained"]
-        return is_open or self._handed.get("public_only") or is_listed(self.list_hosts(), host, port)
+        is_open = self._manifest.agents.get("others") != "refuse" and not self._handover["contained"]
+        return is_open or self._handover.get("public_only") or is_listed(self.list_hosts(), host, port)
 
     def must_be_public(self, host: str, port: int) -> bool:
-        return bool(self._handed.get("public_only")) and not is_listed(self.list_hosts(), host, port)
+        return bool(self._handover.get("public_only")) and not is_listed(self.list_hosts(), host, port)
 
     def list_hosts(self) -> Sequence[str]:
-        return list_allowed_hosts(self._manifest, self._handed)
+        return list_allowed_hosts(self._manifest, self._handover)
 
     def has_changed(self) -> bool:
         before, self._stamp = self._stamp, [*map(_read_change_time, self._watched)]
         return before != self._stamp
 
     def refresh(self) -> None:
-        self.renewed(only_if_changed=True)
+        self.reload(only_if_changed=True)
 
     def record_blocked(self, host: str, port: int) -> str:
-        values = [each.value.decode("latin-1") for each in self._now if each.value]
-        return self._open_blocked().record(host, port, [*values, *(each.placeholder for each in self._now)])
+        values = [each.value.decode("latin-1") for each in self._cached if each.value]
+        return self._open_blocked().record(host, port, [*values, *(each.placeholder for each in self._cached)])
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:
         if ports:
@@ -117,16 +117,16 @@ class ProjectCredentials(HostPolicy):
         from .blocked_hosts import BlockedHosts
 
         with self._blocked_lock:
-            self._blocked = self._blocked or BlockedHosts(self._handed["root"], self._report, self._is_allowed)
+            self._blocked = self._blocked or BlockedHosts(self._handover["root"], self._report, self._is_allowed)
             return self._blocked
 
     def _is_allowed(self, host: str, port: int) -> bool:
-        return is_allowed(self.list_hosts(), [rule for each in self._now for rule in each.requests], host, port)
+        return is_allowed(self.list_hosts(), [rule for each in self._cached for rule in each.requests], host, port)
 
-    def record(self) -> None:
+    def flush_records(self) -> None:
         """Write the records that wait."""
         if "_reader" in self.__dict__:
-            self._reader.record()
+            self._reader.flush_records()
 
     def close(self) -> None:
         if "_reader" in self.__dict__:
@@ -137,9 +137,9 @@ class ProjectCredentials(HostPolicy):
         """Made when it is first needed, so that the command need not wait for its imports."""
         from .project_reader import ProjectReader
 
-        return ProjectReader(self._handed)
+        return ProjectReader(self._handover)
 
-    def _requests(self, name: str) -> Sequence[AllowedRequest]:
+    def _get_rules(self, name: str) -> Sequence[AllowedRequest]:
         declaration = self._manifest.declarations.get(name)
         return () if declaration is None else declaration.requests
 

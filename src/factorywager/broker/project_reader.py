@@ -15,18 +15,18 @@ from ..flow.blocking import run
 from ..model import Ref
 from ..model.operation import Caller
 from ..model.settings import Settings
-from ..offline import Offline
+from ..offline import OfflineMiddleware
 from ..operations import Operations
 from ..project.manifest.compiled import Manifest
-from ..project.outcome import ValueStatus, wipe
-from ..project.project import Project, load
+from ..project.outcome import ValueStatus, wipe_outcomes
+from ..project.project import Project, load_project
 from ..project.resolver import Resolver
 from ..project.trust import Trust
 from ..stores.registry import PROVIDERS
-from .use_records import UseRecords
-from .uses import Uses
+from .use_records import UseRecorder
+from .uses import RuleUsageLog
 
-_BETWEEN_WRITES: Final = 1.0  # seconds; one use takes as long to write down as its whole request
+_MIN_WRITE_INTERVAL: Final = 1.0  # seconds; one use takes as long to write down as its whole request
 _MISSING: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
 
@@ -48,15 +48,15 @@ class ProjectReader:
         self.operations = Operations(
             PROVIDERS.choice(self._settings),
             timeout=handed["timeout"],
-            offline=None if seconds is None else Offline(seconds, serves=True),
+            offline=None if seconds is None else OfflineMiddleware(seconds, serves=True),
             caller=Caller("factorywager", "run", self._settings.reason, handed["purpose"]),
         )
-        self._uses = Uses(self._project.root)
+        self._uses = RuleUsageLog(self._project.root)
         self._lock = threading.Lock()
         self._unwritten: Counter[tuple[str, str]] = Counter()  # uses, by name and request
         self._callers_first = bool(handed.get("callers_first"))
         self._written_at = float("-inf")
-        self.records = UseRecords(handed["store"], handed["purpose"])
+        self.records = UseRecorder(handed["store"], handed["purpose"])
 
     @property
     def manifest(self) -> Manifest:
@@ -64,7 +64,7 @@ class ProjectReader:
 
     def reload(self) -> bool:
         """Take the project as it is now, if its user has allowed that; returns whether it is another state."""
-        project = load(self._directory, self._profiles, os.environ, __version__)
+        project = load_project(self._directory, self._profiles, os.environ, __version__)
         if project.digest == self._project.digest or not Trust().is_allowed(project):
             return False
         if self._history is not None:
@@ -76,7 +76,7 @@ class ProjectReader:
         self._project = project
         return True
 
-    def values(self, names: Sequence[str]) -> Mapping[str, bytes | None]:
+    def read_values(self, names: Sequence[str]) -> Mapping[str, bytes | None]:
         """The values as they are now, ``None`` for one that is not stored; without those that cannot be read now."""
         declared = self.manifest.declarations
         resolver = Resolver(
@@ -99,32 +99,32 @@ class ProjectReader:
                     found[name] = None
             return found
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
             resolver.close()
 
-    def note(self, outcome: str, name: str, request: str) -> None:
+    def record_use(self, outcome: str, name: str, request: str) -> None:
         if outcome == "untrusted":
-            self._uses.note("untrusted", name, request)
+            self._uses.record("untrusted", name, request)
             return
         declaration = self.manifest.declarations.get(name)
         if outcome != "used":
-            self._uses.note("refused", name, request, () if declaration is None else declaration.requests)
+            self._uses.record("refused", name, request, () if declaration is None else declaration.requests)
             return
         if declaration is not None:
-            entry = Ref(self.manifest.home_of(name), declaration.entry)
+            entry = Ref(self.manifest.find_home_service(name), declaration.entry)
             self.records.count(entry, request.rpartition(" ")[2].partition("/")[0].partition("?")[0])
         with self._lock:
             self._unwritten[name, request] += 1
-        if time.monotonic() - self._written_at >= _BETWEEN_WRITES:
+        if time.monotonic() - self._written_at >= _MIN_WRITE_INTERVAL:
             self._write()
 
-    def record(self) -> None:
+    def flush_records(self) -> None:
         """Write down the uses that wait for it."""
         self._write()
-        self.records.record()
+        self.records.flush()
 
     def close(self) -> None:
-        self.record()
+        self.flush_records()
         self.operations.close()
 
     def _write(self) -> None:
@@ -133,4 +133,4 @@ class ProjectReader:
         for (name, request), times in uses.items():
             declaration = self.manifest.declarations.get(name)
             rules = () if declaration is None else declaration.requests
-            self._uses.note("used", name, request, rules, times=times)
+            self._uses.record("used", name, request, rules, times=times)

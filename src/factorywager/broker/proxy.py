@@ -19,37 +19,37 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import UnavailableError
-from ..model.installation import with_extra
+from ..model.installation import format_extra_hint
 from ..model.named_tuple import NamedTuple
-from ..tools.placeholders import HOST
+from ..tools.placeholders import BROKER_HOST
 
 try:
     import h11
 except ImportError:
-    raise UnavailableError("the broker requires the `broker` extra", hint=with_extra("broker")) from None
+    raise UnavailableError("the broker requires the `broker` extra", hint=format_extra_hint("broker")) from None
 
-from .certificates import Authority
-from .credential import Credential, Credentials
-from .exchange import Request
-from .forwarding import Forwarding, Peer
-from .hosts import HTTP, HTTPS, BlockedHost, HostPolicy
-from .plain_http import PlainForwarding
-from .refusal import Refusal
-from .routes import Routes
+from .certificates import CertificateAuthority
+from .credential import BrokerCredential, CredentialSource
+from .exchange import ClientRequest
+from .forwarding import Forwarder, HttpPeer
+from .hosts import HTTP, HTTPS, BlockedHostRejection, HostPolicy
+from .plain_http import PlainHttpForwarder
+from .refusal import Rejection
+from .routes import Connector
 from .streams import Stream, accept_clients, tunnel
-from .values import Values
+from .values import CredentialInjector
 
 if TYPE_CHECKING:
     from ..transports.network_sockets import NetworkSockets
-    from .postgresql_sessions import PostgreSqlSessions
-    from .redis_sessions import RedisSessions
+    from .postgresql_sessions import PostgreSqlProxy
+    from .redis_sessions import RedisProxy
 
 _HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
 _SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
-_LONGEST_HOST: Final = 254
-_LONGEST_LOGIN: Final = 1 << 20  # bytes, with its name; a part of one is no login
-_PATIENCE: Final = 20  # seconds for reading the rules again, which may wait for a store
-_MOMENT: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
+_MAX_HOST_LENGTH: Final = 254
+_MAX_LOGIN_BYTES: Final = 1 << 20  # bytes, with its name; a part of one is no login
+_REFRESH_TIMEOUT: Final = 20  # seconds for reading the rules again, which may wait for a store
+_IDLE_CHECK_DELAY: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
 _URL: Final = re.compile(rf"https?://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
 
 
@@ -61,7 +61,7 @@ class _Tunnel(NamedTuple):
 
     @property
     def arrived(self) -> int:
-        return self.client.arrived + self.server.arrived
+        return self.client.bytes_received + self.server.bytes_received
 
 
 class Broker:
@@ -69,7 +69,7 @@ class Broker:
 
     Args:
         password, authority: made before; ``None``: new ones.
-        places, trusted, proxy, no_proxy, http_proxy: see `Routes`.
+        places, trusted, proxy, no_proxy, http_proxy: see `Connector`.
         policy: decides about servers that no rule names; by default, all pass.
 
     Attributes:
@@ -83,10 +83,10 @@ class Broker:
 
     def __init__(
         self,
-        credentials: Credentials,
+        credentials: CredentialSource,
         *,
         password: str | None = None,
-        authority: Authority | None = None,
+        authority: CertificateAuthority | None = None,
         places: Mapping[tuple[str, int], int] | None = None,
         trusted: str | None = None,
         proxy: str | None = None,
@@ -95,11 +95,11 @@ class Broker:
         policy: HostPolicy | None = None,
     ) -> None:
         self.password = password or secrets.token_urlsafe(24)
-        self._authority = authority or Authority()
+        self._authority = authority or CertificateAuthority()
         self.authority = self._authority.pem
         self.environment: dict[str, str] = {}
         self._policy = policy or HostPolicy()
-        self._routes = Routes(places, trusted, proxy, no_proxy, http_proxy, policy)
+        self._routes = Connector(places, trusted, proxy, no_proxy, http_proxy, policy)
         self._credentials = credentials
         self._tasks: set[asyncio.Task[None]] = set()
         self._refreshing: asyncio.Task[Any] | None = None
@@ -111,12 +111,12 @@ class Broker:
         Args:
             network: the sockets of a sandbox, whose direct connections are served too.
         """
-        values = self.prepare_values()
+        values = self.create_injector()
 
         def start(work: Coroutine[Any, Any, None]) -> None:
             task = asyncio.create_task(work)
             self._tasks.add(task)
-            task.add_done_callback(self._ended)
+            task.add_done_callback(self._on_task_done)
 
         if network is not None:
             from .direct import DirectConnections
@@ -133,30 +133,30 @@ class Broker:
             await asyncio.gather(*self._tasks, return_exceptions=True)
             await values.close()
 
-    def prepare_values(self) -> Values:
+    def create_injector(self) -> CredentialInjector:
         """Return what puts the credentials into requests, and load what the first such request needs."""
         self._routes.prepare()
-        return Values(self._credentials)
+        return CredentialInjector(self._credentials)
 
-    def _speaker(self, begun: bytes) -> PostgreSqlSessions | RedisSessions | None:
+    def _find_database_proxy(self, begun: bytes) -> PostgreSqlProxy | RedisProxy | None:
         """What speaks a client's protocol, if that is not HTTP, which begins with a letter.  Few programs need them."""
         if begun.startswith(b"\0"):  # the length of the first message
             return self._postgresql
         return self._redis if begun.startswith((b"*", b"\x16")) else None  # a command, or TLS
 
     @cached_property
-    def _postgresql(self) -> PostgreSqlSessions:
-        from .postgresql_sessions import PostgreSqlSessions
+    def _postgresql(self) -> PostgreSqlProxy:
+        from .postgresql_sessions import PostgreSqlProxy
 
-        return PostgreSqlSessions(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
+        return PostgreSqlProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
     @cached_property
-    def _redis(self) -> RedisSessions:
-        from .redis_sessions import RedisSessions
+    def _redis(self) -> RedisProxy:
+        from .redis_sessions import RedisProxy
 
-        return RedisSessions(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
+        return RedisProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
-    def _ended(self, task: asyncio.Task[None]) -> None:
+    def _on_task_done(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
         error = None if task.cancelled() else task.exception()
         if error is not None:  # a fault of this program; an error's text could quote a request
@@ -166,12 +166,12 @@ class Broker:
                 {"message": f"the broker closed a connection after an internal error: {what}"}
             )
 
-    async def serve_client(self, stream: Stream, values: Values) -> None:
+    async def serve_client(self, stream: Stream, values: CredentialInjector) -> None:
         """Answer one client."""
-        client = Peer(stream, h11.SERVER)
-        forwarding, plain = Forwarding(client, self._routes), PlainForwarding(client, self._routes)
+        client = HttpPeer(stream, h11.SERVER)
+        forwarding, plain = Forwarder(client, self._routes), PlainHttpForwarder(client, self._routes)
 
-        async def answer(request: Request) -> bool:
+        async def answer(request: ClientRequest) -> bool:
             try:
                 self.check_password(request)
                 if request.method != "CONNECT":
@@ -181,12 +181,12 @@ class Broker:
                     return await (plain if is_plain else forwarding).forward(asked)
                 await self.answer_connect(client, request, values)
                 return False
-            except Refusal as refusal:
-                return await forwarding.refuse(refusal, request)
+            except Rejection as refusal:
+                return await forwarding.reject(refusal, request)
 
         try:
-            stream.put_back(begun := await stream.read())
-            if speaker := self._speaker(begun):
+            stream.unread(begun := await stream.read())
+            if speaker := self._find_database_proxy(begun):
                 await speaker.serve(stream, values)
             else:
                 await forwarding.serve(answer)
@@ -196,45 +196,47 @@ class Broker:
             plain.close()
             stream.close()
 
-    async def _serve_direct(self, stream: Stream, host: str, port: int, values: Values) -> None:
+    async def _serve_direct(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
         """Treat a connection that was redirected to the broker like CONNECT."""
-        from .explanation import TLS, peek_greeting
+        from .explanation import TLS_HANDSHAKE, peek_greeting
 
         try:
             await self._refresh_policy()
-            if host == "localhost" and values.may_reach("127.0.0.1", port):
+            if host == "localhost" and values.has_rule_for("127.0.0.1", port):
                 host = "127.0.0.1"
-            has_tls = values.may_reach(host, port) and (await peek_greeting(stream, port)).startswith(TLS)
+            has_tls = values.has_rule_for(host, port) and (await peek_greeting(stream, port)).startswith(TLS_HANDSHAKE)
             try:
                 await self._check_server(host, port, values, has_tls=has_tls)
                 if has_tls:
                     await self._intercept(stream, host, port, values)
                 elif port == HTTP and self._routes.find_proxy(host, port, plain=True):  # few allow CONNECT to port 80
-                    plain = PlainForwarding(Peer(stream, h11.SERVER), self._routes)
+                    plain = PlainHttpForwarder(HttpPeer(stream, h11.SERVER), self._routes)
                     await plain.serve(plain.forward, host, port)
                 else:
                     await self._tunnel(stream, host, port, await self._routes.connect(host, port, direct=port == HTTP))
-            except Refusal as refusal:
+            except Rejection as refusal:
                 await self._explain(stream, host, port, refusal, values)
         except OSError:  # the client has gone, or does not trust the certificate
             pass
         finally:
             stream.close()
 
-    async def _explain(self, stream: Stream, host: str, port: int, refusal: Refusal, values: Values) -> None:
-        from .explanation import explain_refusal
+    async def _explain(
+        self, stream: Stream, host: str, port: int, refusal: Rejection, values: CredentialInjector
+    ) -> None:
+        from .explanation import send_rejection
 
-        await explain_refusal(stream, host, port, refusal, self._authority, self._routes, values)
+        await send_rejection(stream, host, port, refusal, self._authority, self._routes, values)
 
     async def _refresh_policy(self) -> None:
         """Wait for the rules that the user has just allowed."""
         if self._policy.has_changed():
             reading = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
-            self._refreshing = asyncio.create_task(asyncio.wait({reading}, timeout=_PATIENCE))
+            self._refreshing = asyncio.create_task(asyncio.wait({reading}, timeout=_REFRESH_TIMEOUT))
         if self._refreshing is not None and not self._refreshing.done():
             await asyncio.shield(self._refreshing)
 
-    def check_password(self, request: Request) -> None:
+    def check_password(self, request: ClientRequest) -> None:
         for name, value in request.headers:
             if name.lower() == b"proxy-authorization":
                 scheme, _, login = value.partition(b" ")
@@ -244,29 +246,29 @@ class Broker:
                     continue
                 if scheme.lower() == b"basic" and hmac.compare_digest(password, self.password.encode()):
                     return
-        raise Refusal(407, "proxy authentication required: use the password in HTTPS_PROXY")
+        raise Rejection(407, "proxy authentication required: use the password in HTTPS_PROXY")
 
-    async def _check_server(self, host: str, port: int, values: Values, *, has_tls: bool = True) -> None:
+    async def _check_server(self, host: str, port: int, values: CredentialInjector, *, has_tls: bool = True) -> None:
         await self._refresh_policy()
         for look_again in (True, False):
-            if (has_tls and values.may_reach(host, port)) or self._policy.passes(host, port):
+            if (has_tls and values.has_rule_for(host, port)) or self._policy.allows(host, port):
                 return
             if look_again:
-                await values.doubted()
-        raise BlockedHost(await asyncio.to_thread(self._policy.record_blocked, host, port))
+                await values.reload_if_due()
+        raise BlockedHostRejection(await asyncio.to_thread(self._policy.record_blocked, host, port))
 
-    async def answer_connect(self, client: Peer, request: Request, values: Values) -> None:
+    async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
         """Lead a client to a server, or answer in the server's place."""
-        host, port = _address(_SERVER.fullmatch(request.target))
+        host, port = _parse_address(_SERVER.fullmatch(request.target))
         stream = client.stream
-        if host == HOST:
+        if host == BROKER_HOST:
             await accept_tunnel(client)
-            await stream.secure(self._authority.context(host))
-            return await self._take_logins(Peer(stream, h11.SERVER), values)
+            await stream.start_tls(self._authority.context(host))
+            return await self._receive_logins(HttpPeer(stream, h11.SERVER), values)
         try:
             await self._check_server(host, port, values)
-            server = None if values.may_reach(host, port) else await self._routes.connect(host, port)
-        except BlockedHost as refusal:
+            server = None if values.has_rule_for(host, port) else await self._routes.connect(host, port)
+        except BlockedHostRejection as refusal:
             await accept_tunnel(client)
             return await self._explain(stream, host, port, refusal, values)
         try:
@@ -289,38 +291,38 @@ class Broker:
         finally:
             del self._tunnels[task]
 
-    async def _intercept(self, stream: Stream, host: str, port: int, values: Values) -> None:
+    async def _intercept(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
         """Begin TLS in the place of a server that a rule names, and forward the requests."""
         try:
-            await stream.secure(self._authority.context(host))
+            await stream.start_tls(self._authority.context(host))
         except ssl.SSLError as error:
-            return values.note_untrusted(host, port, error)
+            return values.record_untrusted(host, port, error)
         if stream.protocol == "h2":
-            from .http2 import Http2  # few programs need it
+            from .http2 import Http2Forwarder  # few programs need it
 
-            return await Http2(stream, host, port, values).serve(self._routes)
-        forwarding = Forwarding(Peer(stream, h11.SERVER), self._routes, values)
+            return await Http2Forwarder(stream, host, port, values).serve(self._routes)
+        forwarding = Forwarder(HttpPeer(stream, h11.SERVER), self._routes, values)
         return await forwarding.serve(forwarding.forward, host, port)
 
-    async def _take_logins(self, client: Peer, values: Values) -> None:
+    async def _receive_logins(self, client: HttpPeer, values: CredentialInjector) -> None:
         """Answer a helper with placeholders for the logins of tools."""
-        forwarding = Forwarding(client, self._routes)
+        forwarding = Forwarder(client, self._routes)
 
-        async def answer(request: Request) -> bool:
-            events = await client.body(_LONGEST_LOGIN)
+        async def answer(request: ClientRequest) -> bool:
+            events = await client.read_body(_MAX_LOGIN_BYTES)
             try:
-                login = values.logins.take(b"".join(each.data for each in events if isinstance(each, h11.Data)))
-            except Refusal as refusal:
-                return await forwarding.refuse(refusal, request)
-            await self._end_quiet_tunnels(login)
+                login = values.logins.register(b"".join(each.data for each in events if isinstance(each, h11.Data)))
+            except Rejection as refusal:
+                return await forwarding.reject(refusal, request)
+            await self._close_idle_tunnels(login)
             text = login.placeholder.encode()
             head = h11.Response(status_code=200, headers=[(b"Content-Length", str(len(text)).encode())])
             await client.send(head, h11.Data(data=text), h11.EndOfMessage())
-            return client.goes_on()
+            return client.start_next_request()
 
         await forwarding.serve(answer)
 
-    async def _end_quiet_tunnels(self, login: Credential) -> None:
+    async def _close_idle_tunnels(self, login: BrokerCredential) -> None:
         """Have a tool that waits for its login make a new connection, in which the broker can see its requests.
 
         Most have one by then, because they ask for the login when a request without one was refused.  A tunnel stays if
@@ -330,11 +332,12 @@ class Broker:
         before = {
             task: tunnel.arrived
             for task, tunnel in self._tunnels.items()
-            if login.requests[0].reaches(tunnel.host, tunnel.port) and tunnel.server.heard > tunnel.client.heard
+            if login.requests[0].matches_server(tunnel.host, tunnel.port)
+            and tunnel.server.last_received_at > tunnel.client.last_received_at
         }
         if not before:
             return
-        await asyncio.sleep(_MOMENT)
+        await asyncio.sleep(_IDLE_CHECK_DELAY)
         quiet = {
             task for task, arrived in before.items() if task in self._tunnels and self._tunnels[task].arrived == arrived
         }
@@ -345,29 +348,29 @@ class Broker:
             await asyncio.sleep(0)  # `asyncio` closes a socket one step later
 
 
-async def accept_tunnel(client: Peer) -> None:
+async def accept_tunnel(client: HttpPeer) -> None:
     """Answer that the connection leads to the server from here on."""
     client.http.next_event()  # the end of the request
     await client.send(h11.Response(status_code=200, headers=[], reason=b"Connection established"))
-    client.stream.put_back(client.http.trailing_data[0])
+    client.stream.unread(client.http.trailing_data[0])
 
 
-def _address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[str, int]:
+def _parse_address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[str, int]:
     """The server that a client asks a proxy for."""
     port = int(found["port"] or default_port) if found is not None else 0
-    if found is None or not 0 < port < 65536 or len(found["host"]) > _LONGEST_HOST:
-        raise Refusal(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
+    if found is None or not 0 < port < 65536 or len(found["host"]) > _MAX_HOST_LENGTH:
+        raise Rejection(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
     return found["host"].strip("[]").lower(), port
 
 
-def parse_proxy_request(request: Request, default_port: int) -> Request:
+def parse_proxy_request(request: ClientRequest, default_port: int) -> ClientRequest:
     """The request to a server, from one that a proxy gets.
 
     Raises:
         Refusal: it is for no HTTP or HTTPS URL.
     """
     found = _URL.fullmatch(request.target)
-    host, port = _address(found, default_port)
+    host, port = _parse_address(found, default_port)
     target = (found and found["target"]) or "/"
     headers = [each for each in request.headers if each[0].lower() != b"host"]  # RFC 9112, 3.2.2: the URL's counts
-    return Request(request.method, target, headers, host, port)
+    return ClientRequest(request.method, target, headers, host, port)

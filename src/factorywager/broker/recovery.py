@@ -19,7 +19,7 @@ from typing import Final
 from ..errors import CorruptError
 from ..model.settings import BROKER_ENV, WITHHELD
 
-_LONGEST_VALUE: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
+_MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
 
 
 def pack_variables(public: Mapping[bytes, bytes], others: Collection[bytes]) -> bytes:
@@ -29,7 +29,7 @@ def pack_variables(public: Mapping[bytes, bytes], others: Collection[bytes]) -> 
         public: variables that hold no secret.
         others: the names of the other variables that the command was given.
     """
-    values = {os.fsdecode(name): os.fsdecode(value) for name, value in public.items() if len(value) <= _LONGEST_VALUE}
+    values = {os.fsdecode(name): os.fsdecode(value) for name, value in public.items() if len(value) <= _MAX_VALUE_BYTES}
     names = sorted({*map(os.fsdecode, (*public, *others))} - values.keys())
     return zlib.compress(json.dumps({"values": values, "names": names}).encode()).hex().encode()
 
@@ -46,13 +46,13 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     Raises:
         CorruptError: `BROKER_ENV` was not set by `fw run --broker`.
     """
-    from ..tools.agent_variables import FORWARDED, is_store_variable
+    from ..tools.agent_variables import FORWARDED_VARIABLES, is_store_variable
     from ..transports.bus.address import find_user_runtime
 
     if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
         agent = {}  # agents keep HOME, so the caller has chosen a separate environment
     values, names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
-    found = {name: agent[name] for name in (*FORWARDED, *names) if name in agent} | values
+    found = {name: agent[name] for name in (*FORWARDED_VARIABLES, *names) if name in agent} | values
     private = [name for name in agent if is_store_variable(name) and name not in found and name not in os.environ]
     for name, value in found.items():
         if not os.environ.get(name):  # Gemini expands a reference to a removed variable to an empty string

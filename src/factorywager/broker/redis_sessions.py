@@ -12,78 +12,78 @@ from typing import Final
 from ..transports.database_tls.context import create_tls_context
 from ..transports.database_tls.options import read_tls_policy
 from ..transports.database_tls.policy import TlsMode
-from ..transports.sockets import tls_failure
-from .database import REDIS, Database
-from .refusal import Refusal
-from .routes import Routes, refusing
+from ..transports.sockets import describe_tls_error
+from .database import REDIS, DatabaseTarget
+from .refusal import Rejection
+from .routes import Connector, reject_on_error
 from .streams import Stream, tunnel
-from .values import Values
+from .values import CredentialInjector
 
-_LONGEST: Final = 1 << 16  # bytes of a command before the login, and of each of its words
-_MOST: Final = 32  # words
+_MAX_COMMAND_BYTES: Final = 1 << 16  # bytes of a command before the login, and of each of its words
+_MAX_ARGUMENTS: Final = 32  # words
 
 
-class RedisSessions:
+class RedisProxy:
     """Authenticates and relays the Redis connections of one broker.
 
     Args:
         tls: returns the context for a client that starts with TLS.
     """
 
-    def __init__(self, routes: Routes, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, routes: Connector, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
         self._tls = tls
         self._routes = routes
         self._environment = environment
 
-    async def serve(self, stream: Stream, values: Values) -> None:
+    async def serve(self, stream: Stream, values: CredentialInjector) -> None:
         """Serve a client to its end.
 
         Raises:
             ConnectionResetError: it has gone, or sends no command.
         """
-        stream.put_back(begun := await stream.read())
+        stream.unread(begun := await stream.read())
         if not begun.startswith(b"*"):
-            await stream.secure(self._tls())
-        client = _Commands(stream)
-        while (at := _password(command := await client.next())) is None:
+            await stream.start_tls(self._tls())
+        client = _CommandReader(stream)
+        while (at := _find_password(command := await client.next())) is None:
             await stream.write(b"-NOAUTH Authentication required.\r\n")
         try:
-            credential, database = await values.database(command[at], REDIS)
-            server = await self._opened(database)
-        except Refusal as refusal:
+            credential, database = await values.admit_database(command[at], REDIS)
+            server = await self._connect(database)
+        except Rejection as refusal:
             await stream.write(b"-ERR %s\r\n" % refusal.reason)
             return
         try:
             command[at] = database.login.password.encode()
-            await server.write(_written(command) + client.rest)
+            await server.write(_encode_command(command) + client.rest)
             answer = await server.read()
             if answer.startswith(b"-"):  # the password is wrong, or was replaced
-                await values.doubted()
+                await values.reload_if_due()
             else:
-                values.noted(credential, database.request)
+                values.record_use(credential, database.request)
             await stream.write(answer)
             await tunnel(stream, server)
         finally:
             server.close()
 
-    async def _opened(self, database: Database) -> Stream:
-        with refusing(database.host):
+    async def _connect(self, database: DatabaseTarget) -> Stream:
+        with reject_on_error(database.host):
             policy = read_tls_policy("redis", database.url, self._environment)
         server = await self._routes.connect(database.host, database.port, direct=True)
         if policy.mode != TlsMode.DISABLE:
             try:
-                with refusing(database.host):
+                with reject_on_error(database.host):
                     try:
-                        await server.secure(create_tls_context(policy), database.host)
+                        await server.start_tls(create_tls_context(policy), database.host)
                     except ssl.SSLCertVerificationError as error:
-                        raise policy.explain_unverified(tls_failure(error, database.host)) from None
+                        raise policy.explain_unverified(describe_tls_error(error, database.host)) from None
             except BaseException:
-                server.break_off()
+                server.abort()
                 raise
         return server
 
 
-class _Commands:
+class _CommandReader:
     """What a client sends: lists of words (redis.io, "Redis serialization protocol specification").
 
     Attributes:
@@ -96,30 +96,30 @@ class _Commands:
 
     async def next(self) -> list[bytes]:
         words = []
-        for _ in range(await self._number(b"*", _MOST)):
-            size = await self._number(b"$", _LONGEST)
-            await self._have(size + 2)
+        for _ in range(await self._read_number(b"*", _MAX_ARGUMENTS)):
+            size = await self._read_number(b"$", _MAX_COMMAND_BYTES)
+            await self._fill_buffer(size + 2)
             words.append(self.rest[:size])
             self.rest = self.rest[size + 2 :]
         return words
 
-    async def _number(self, kind: bytes, most: int) -> int:
+    async def _read_number(self, kind: bytes, most: int) -> int:
         while b"\r\n" not in self.rest:
-            await self._have(len(self.rest) + 1)
+            await self._fill_buffer(len(self.rest) + 1)
         line, _, self.rest = self.rest.partition(b"\r\n")
         if not line.startswith(kind) or not line[1:].isdigit() or int(line[1:]) > most:
             raise ConnectionResetError
         return int(line[1:])
 
-    async def _have(self, size: int) -> None:
+    async def _fill_buffer(self, size: int) -> None:
         while len(self.rest) < size:
             data = await self._stream.read()
-            if not data or len(self.rest) > _LONGEST:
+            if not data or len(self.rest) > _MAX_COMMAND_BYTES:
                 raise ConnectionResetError
             self.rest += data
 
 
-def _password(command: Sequence[bytes]) -> int | None:
+def _find_password(command: Sequence[bytes]) -> int | None:
     """The place of the password in a command that has one."""
     words = [word.upper() for word in command[:-1]]
     if words[:1] == [b"AUTH"]:
@@ -130,5 +130,5 @@ def _password(command: Sequence[bytes]) -> int | None:
     return None
 
 
-def _written(command: Sequence[bytes]) -> bytes:
+def _encode_command(command: Sequence[bytes]) -> bytes:
     return b"*%d\r\n" % len(command) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in command)

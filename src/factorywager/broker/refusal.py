@@ -12,16 +12,16 @@ import re
 from shlex import quote
 from typing import Final
 
-from ..model.fields import InvalidError
-from ..project.manifest.requests import described, is_unclear, parse
-from .credential import Credential
+from ..model.fields import InvalidValueError
+from ..project.manifest.requests import describe_as_rule, is_ambiguous_path, parse_request_rule
+from .credential import BrokerCredential
 
-_LONGEST_REASON: Final = 4000  # aiohttp reads status lines of up to 8190 bytes
+_MAX_REASON_LENGTH: Final = 4000  # aiohttp reads status lines of up to 8190 bytes
 # cmd.exe knows only double quotes, and expands %NAME% in them; PowerShell expands $NAME and `x, and has more quotes.
 _SPECIAL_ON_WINDOWS: Final = re.compile(r'["$`]|%[^0-9%].*%|\\$|[^ -~]')
 
 
-class Refusal(Exception):  # noqa: N818 - no fault of this program
+class Rejection(Exception):  # noqa: N818 - no fault of this program
     """Raised to answer a request with an error response instead of forwarding it.
 
     Args:
@@ -41,9 +41,9 @@ class Refusal(Exception):  # noqa: N818 - no fault of this program
     @property
     def reason(self) -> bytes:
         """The text on one line of ASCII."""
-        return "; ".join(self.text.splitlines())[:_LONGEST_REASON].encode("ascii", "replace")
+        return "; ".join(self.text.splitlines())[:_MAX_REASON_LENGTH].encode("ascii", "replace")
 
-    def answer(self, accept: bytes) -> tuple[list[tuple[bytes, bytes]], bytes]:
+    def build_response(self, accept: bytes) -> tuple[list[tuple[bytes, bytes]], bytes]:
         """The headers and the body.
 
         Args:
@@ -64,38 +64,42 @@ class Refusal(Exception):  # noqa: N818 - no fault of this program
         return headers, body
 
 
-def no_rule(credential: Credential, method: str, host: str, port: int, path: str, parameter: str) -> Refusal:
+def no_rule_error(
+    credential: BrokerCredential, method: str, host: str, port: int, path: str, parameter: str
+) -> Rejection:
     """The refusal of a request that no rule allows; it names the rule that is missing, if there can be one."""
-    request = described(method, host, port, path, parameter)
+    request = describe_as_rule(method, host, port, path, parameter)
     if credential.is_login:
-        return Refusal(403, f"the credentials for {credential.requests[0]} cannot be sent to another server: {request}")
-    if is_unclear(path) and any(rule.path and rule.reaches(host, port) for rule in credential.requests):
-        return Refusal(
+        return Rejection(
+            403, f"the credentials for {credential.requests[0]} cannot be sent to another server: {request}"
+        )
+    if is_ambiguous_path(path) and any(rule.path and rule.matches_server(host, port) for rule in credential.requests):
+        return Rejection(
             403,
             "the URL path is ambiguous, so it cannot be checked against the rules",
             name=credential.variable,
             request=request,
         )
     if path.endswith("/info/refs"):  # git's first request; the next ones are for other paths of the repository
-        repository = described(method, host, port, path.removesuffix("/info/refs"))
+        repository = describe_as_rule(method, host, port, path.removesuffix("/info/refs"))
         missing = f"{repository.partition(' ')[2]}/**"
     else:
         missing = request
     try:
-        parse(missing)
-        command = spell_rule_command(credential.name, missing)
-    except InvalidError:
+        parse_request_rule(missing)
+        command = format_rule_command(credential.name, missing)
+    except InvalidValueError:
         command = ""
     words = f"no rule allows {credential.name} in this request: {request}"
-    return Refusal(403, words, command, name=credential.variable, request=request)
+    return Rejection(403, words, command, name=credential.variable, request=request)
 
 
-def name_command() -> str:
+def get_command_name() -> str:
     """The name of our command in advice that the user pastes into any shell.  In PowerShell, `fw` is Format-Wide."""
     return "factorywager" if os.name == "nt" else "fw"
 
 
-def spell_rule_command(name: str, rule: str) -> str:
+def format_rule_command(name: str, rule: str) -> str:
     """The command that adds a rule; empty if a shell of this system would run or expand a part of it.
 
     The user pastes it into another terminal, so `quote_argument`, which looks at this process's shell, does not fit.
@@ -105,26 +109,26 @@ def spell_rule_command(name: str, rule: str) -> str:
     return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'
 
 
-def not_stored(credential: Credential, request: str) -> Refusal:
-    words = f"{credential.name} is not stored yet; run: {name_command()} set {credential.name}"
-    return Refusal(403, words, name=credential.variable, request=request)
+def not_stored_error(credential: BrokerCredential, request: str) -> Rejection:
+    words = f"{credential.name} is not stored yet; run: {get_command_name()} set {credential.name}"
+    return Rejection(403, words, name=credential.variable, request=request)
 
 
-def changed_format(credential: Credential, request: str) -> Refusal:
+def changed_format_error(credential: BrokerCredential, request: str) -> Rejection:
     words = f"the value of {credential.name} no longer has the format of its placeholder; restart `fw run`"
-    return Refusal(403, words, name=credential.variable, request=request)
+    return Rejection(403, words, name=credential.variable, request=request)
 
 
-def misplaced(credential: Credential, place: str, request: str) -> Refusal:
+def misplaced_error(credential: BrokerCredential, place: str, request: str) -> Rejection:
     words = f"{credential.name} cannot be sent in {place}"
-    return Refusal(403, words, name=credential.variable, request=request)
+    return Rejection(403, words, name=credential.variable, request=request)
 
 
-def signed_for_aws(credential: Credential, request: str) -> Refusal:
+def aws_signature_error(credential: BrokerCredential, request: str) -> Rejection:
     words = "the broker cannot re-sign this kind of AWS request; use a lease with --give instead"
-    return Refusal(403, words, name=credential.variable, request=request)
+    return Rejection(403, words, name=credential.variable, request=request)
 
 
-def unsendable(credential: Credential, request: str) -> Refusal:
+def invalid_header_error(credential: BrokerCredential, request: str) -> Rejection:
     words = f"{credential.name} cannot be sent in a header: it contains a newline or ends with a space"
-    return Refusal(403, words, name=credential.variable, request=request)
+    return Rejection(403, words, name=credential.variable, request=request)

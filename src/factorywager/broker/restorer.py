@@ -8,49 +8,49 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote
 
-from .credential import Credential
+from .credential import BrokerCredential
 from .parts import PATH, USER
 from .substitution import list_substitutions
 
-_SHORTEST: Final = 8  # bytes; a shorter value stands in many answers by chance
-_SHORTEST_ID: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word
+_MIN_SECRET_BYTES: Final = 8  # bytes; a shorter value stands in many answers by chance
+_MIN_ID_BYTES: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word
 
 
-def repeated(credential: Credential) -> dict[bytes, bytes]:
+def build_replacements(credential: BrokerCredential) -> dict[bytes, bytes]:
     """The forms in which a server repeats a value: as it is, in a URL, and in JSON; with the placeholder in each."""
     found: dict[bytes, bytes] = {}
     for each in list_substitutions(credential.placeholder):
         value = each.read_value(credential) or b""
-        if each.place != USER or len(value) >= _SHORTEST_ID:
+        if each.place != USER or len(value) >= _MIN_ID_BYTES:
             found |= _list_encodings(value, each.text)
         if each.place == PATH:  # Discord's answers have a webhook's token as a field of its own
             pairs = [*zip(value.split(b"/"), each.text.split(b"/"), strict=False)]
-            for segment, other in [pair for pair in pairs if len(pair[0]) >= _SHORTEST_ID] or pairs[-1:]:
+            for segment, other in [pair for pair in pairs if len(pair[0]) >= _MIN_ID_BYTES] or pairs[-1:]:
                 found |= _list_encodings(segment, other)
     return found
 
 
 def _list_encodings(value: bytes, placeholder: bytes) -> dict[bytes, bytes]:
-    if len(value) < _SHORTEST:
+    if len(value) < _MIN_SECRET_BYTES:
         return {}
     return {
-        _in_json(value): _in_json(placeholder),
-        (in_url := quote(value, safe="").encode()): _in_url(placeholder, len(in_url)),
+        _escape_json(value): _escape_json(placeholder),
+        (in_url := quote(value, safe="").encode()): _escape_url(placeholder, len(in_url)),
         value: placeholder,
     }
 
 
-def _in_url(text: bytes, length: int) -> bytes:
+def _escape_url(text: bytes, length: int) -> bytes:
     """A text as a URL has it, with more characters escaped than need be if that makes it so long."""
     at = len(text) - max(length - len(quote(text, safe="")), 0) // 2
     return quote(text[:at], safe="").encode() + b"".join(b"%%%02X" % each for each in text[at:])
 
 
-def _in_json(text: bytes) -> bytes:
+def _escape_json(text: bytes) -> bytes:
     return json.dumps(text.decode(errors="surrogateescape"), ensure_ascii=False)[1:-1].encode(errors="surrogateescape")
 
 
-class Restorer:
+class ResponseMasker:
     """Replaces secret values with placeholders in a streamed response.
 
     Trailing bytes that could be the start of a value are held until more data arrives, except for a prefix that the
@@ -64,16 +64,16 @@ class Restorer:
     """
 
     def __init__(self, sent: Mapping[bytes, bytes]) -> None:
-        self._sent = sent
+        self._replacements = sent
         self._texts = sorted(sent, key=len, reverse=True)
         self._any = re.compile(b"|".join(map(re.escape, self._texts)))
         self._held = b""
         self._written = 0  # of the held bytes
         self.keeps_length = all(len(text) == len(other) for text, other in sent.items())
 
-    def whole(self, text: bytes) -> bytes:
+    def mask(self, text: bytes) -> bytes:
         """All of a text that comes in one piece."""
-        return self._any.sub(lambda found: self._sent[found[0]], text)
+        return self._any.sub(lambda found: self._replacements[found[0]], text)
 
     def feed(self, data: bytes) -> bytes:
         """What can be passed on after the next bytes of the answer's body."""
@@ -81,25 +81,25 @@ class Restorer:
         pieces: list[bytes] = []
         at = 0
         while True:
-            begun = self._begun(data, at)
+            begun = self._find_partial_match(data, at)
             found = self._any.search(data, at) if any(text in data for text in self._texts) else None
             if found is None or found.start() >= begun:
                 break
-            pieces += data[at : found.start()], self._sent[found[0]]
+            pieces += data[at : found.start()], self._replacements[found[0]]
             at = found.end()
         self._held = data[begun:]
-        certain = self._certain()
+        certain = self._count_safe_bytes()
         passed = b"".join((*pieces, data[at:begun], self._held[:certain]))[self._written :]
         self._written = certain
         return passed
 
     def end(self) -> bytes:
         """The rest of the body."""
-        rest = self.whole(self._held)[self._written :]
+        rest = self.mask(self._held)[self._written :]
         self._held, self._written = b"", 0
         return rest
 
-    def _begun(self, data: bytes, since: int) -> int:
+    def _find_partial_match(self, data: bytes, since: int) -> int:
         """The first position from which the rest of the data is the beginning of a text, and not all of it."""
         first = len(data)
         for text in self._texts:
@@ -111,18 +111,18 @@ class Restorer:
                 at += 1
         return first
 
-    def _certain(self) -> int:
+    def _count_safe_bytes(self) -> int:
         """The number of held bytes that are passed on whatever follows."""
         held, certain, at = self._held, len(self._held), 0
         while at < certain:
             for text in self._texts:
                 if text.startswith(held[at:]) or held.startswith(text, at):
-                    certain = min(certain, at + _shared(text, self._sent[text]))
+                    certain = min(certain, at + _count_common_prefix(text, self._replacements[text]))
             at += 1
         return certain
 
 
-class MessageRestorer(Restorer):
+class GrpcResponseMasker(ResponseMasker):
     """The same for gRPC, whose messages have their length before them: the end of one does not wait for the next."""
 
     _BEFORE: Final = 5  # bytes: whether it is compressed, and its length
@@ -153,6 +153,6 @@ class MessageRestorer(Restorer):
         return b"".join(pieces)
 
 
-def _shared(one: bytes, other: bytes) -> int:
+def _count_common_prefix(one: bytes, other: bytes) -> int:
     """The number of bytes with which both begin."""
     return next((at for at, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other)))

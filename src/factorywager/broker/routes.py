@@ -14,23 +14,23 @@ from typing import Final
 import h11
 
 from ..errors import FactoryWagerError
-from ..transports.http_network import Proxy, is_here, is_spared, parsed, trust
-from ..transports.sockets import TLS_ENDED, tls_failure
-from .hosts import BlockedHost, HostPolicy
-from .refusal import Refusal
+from ..transports.http_network import Proxy, is_localhost, load_trusted_cas, matches_no_proxy, parse_proxy_url
+from ..transports.sockets import TLS_ENDED, describe_tls_error
+from .hosts import BlockedHostRejection, HostPolicy
+from .refusal import Rejection
 from .streams import Stream
 
-_PATIENCE: Final = 30  # seconds for each connection, with the proxy's answer and TLS
-_NEXT_ADDRESS: Final = 0.25  # seconds until the next address is tried as well (RFC 8305)
+_CONNECT_TIMEOUT: Final = 30  # seconds for each connection, with the proxy's answer and TLS
+_HAPPY_EYEBALLS_DELAY: Final = 0.25  # seconds until the next address is tried as well (RFC 8305)
 
 
-class Routes:
+class Connector:
     """Connects to upstream servers, applying the proxy settings, trusted CAs and host policy.
 
     Args:
         places: the port on this machine for each host and port; others cannot be reached.  ``None``: all can be, where
             they are.
-        trusted: see `http_network.trust`.
+        trusted: see `http_network.load_trusted_cas`.
         proxy: the caller's proxy, as ``HTTPS_PROXY`` has it.
         no_proxy: the servers that are reached without it, as in ``NO_PROXY``.
         http_proxy: the caller's proxy for plain HTTP.
@@ -52,29 +52,29 @@ class Routes:
         self._http_proxy = http_proxy
         self._policy = policy or HostPolicy()
         self._places = places
-        self._proxy = parsed(proxy, "HTTPS_PROXY") if proxy else None
+        self._proxy = parse_proxy_url(proxy, "HTTPS_PROXY") if proxy else None
         self._no_proxy = no_proxy
         self._trusted = trusted
         self._contexts: dict[str, ssl.SSLContext] = {}
 
     def prepare(self) -> None:
         """Load the authorities now, so that the first request need not wait.  Each one tells it if they are faulty."""
-        with suppress(Refusal):
+        with suppress(Rejection):
             self._context("http/1.1")
 
     def _context(self, protocol: str) -> ssl.SSLContext:
         if protocol not in self._contexts:
-            self._contexts[protocol] = self._made(protocol)
+            self._contexts[protocol] = self._create_context(protocol)
         return self._contexts[protocol]
 
-    def _made(self, protocol: str) -> ssl.SSLContext:
+    def _create_context(self, protocol: str) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.set_alpn_protocols([protocol])
         context.options |= ssl.OP_NO_RENEGOTIATION
         try:
-            trust(context, self._trusted)
+            load_trusted_cas(context, self._trusted)
         except OSError:
-            raise Refusal(
+            raise Rejection(
                 502, "your CA bundle contains an invalid certificate; check SSL_CERT_FILE and similar variables"
             ) from None
         return context
@@ -85,10 +85,14 @@ class Routes:
         Raises:
             Refusal: it cannot be used.
         """
-        if not (self._http_proxy if plain else self._proxy) or is_here(host) or is_spared(host, port, self._no_proxy):
+        if (
+            not (self._http_proxy if plain else self._proxy)
+            or is_localhost(host)
+            or matches_no_proxy(host, port, self._no_proxy)
+        ):
             return None
-        with refusing(host):
-            return parsed(self._http_proxy, "HTTP_PROXY") if plain and self._http_proxy else self._proxy
+        with reject_on_error(host):
+            return parse_proxy_url(self._http_proxy, "HTTP_PROXY") if plain and self._http_proxy else self._proxy
 
     async def connect(
         self, host: str, port: int, *, protocol: str = "", direct: bool = False, plain: bool = False
@@ -107,26 +111,26 @@ class Routes:
         proxy = None if direct else self.find_proxy(host, port, plain=plain)
         way = "" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}"
         try:
-            async with asyncio.timeout(_PATIENCE):
+            async with asyncio.timeout(_CONNECT_TIMEOUT):
                 addresses = await self._check_addresses(host, port, proxy)
                 if proxy is None:
                     stream = await (self._open_any(addresses, port) if addresses else self._open(host, port))
                 else:
                     stream = await self._open(proxy.host, proxy.port)
                     if not plain:
-                        await _ask(proxy, stream, host, port)
+                        await _open_tunnel(proxy, stream, host, port)
                 if protocol:
-                    await stream.secure(self._context(protocol), host)
+                    await stream.start_tls(self._context(protocol), host)
                     if protocol == "h2" and stream.protocol != protocol:
-                        raise Refusal(502, f"{host} does not support HTTP/2, which this request requires")
+                        raise Rejection(502, f"{host} does not support HTTP/2, which this request requires")
                 return stream
         except BaseException as error:
             if stream is not None:
-                stream.break_off()
-            if isinstance(error, Refusal) or not isinstance(error, OSError):
+                stream.abort()
+            if isinstance(error, Rejection) or not isinstance(error, OSError):
                 raise
-            why = _words(error, host)
-        raise Refusal(502, why + way)
+            why = _describe_error(error, host)
+        raise Rejection(502, why + way)
 
     async def _check_addresses(self, host: str, port: int, proxy: Proxy | None) -> Sequence[str]:
         """The addresses that were checked, if the server must be a public one.  A second lookup could give others."""
@@ -137,13 +141,15 @@ class Routes:
         addresses = await resolve_public(host, port, has_proxy=proxy is not None)
         if addresses is None:
             server = await asyncio.to_thread(self._policy.record_blocked, host, port)
-            raise BlockedHost(
+            raise BlockedHostRejection(
                 server, "is on this machine or a private network", suggests_rule=self._policy.suggests_rules
             )
         return addresses
 
     async def _open_any(self, addresses: Sequence[str], port: int) -> Stream:
-        stream, _, errors = await staggered_race([partial(self._open, each, port) for each in addresses], _NEXT_ADDRESS)
+        stream, _, errors = await staggered_race(
+            [partial(self._open, each, port) for each in addresses], _HAPPY_EYEBALLS_DELAY
+        )
         if not isinstance(stream, Stream):
             raise errors[-1] or ConnectionError
         return stream
@@ -151,14 +157,14 @@ class Routes:
     async def _open(self, host: str, port: int) -> Stream:
         if self._places is not None:
             if (host, port) not in self._places:
-                raise Refusal(502, f"{host}:{port} is not in the list of reachable servers")
+                raise Rejection(502, f"{host}:{port} is not in the list of reachable servers")
             host, port = "127.0.0.1", self._places[host, port]
         loop = asyncio.get_running_loop()
-        _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=_NEXT_ADDRESS)
+        _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=_HAPPY_EYEBALLS_DELAY)
         return stream
 
 
-async def _ask(proxy: Proxy, stream: Stream, host: str, port: int) -> None:
+async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> None:
     """Have the proxy lead the connection to a server."""
     server = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
     headers = [("Host", server)]
@@ -172,32 +178,32 @@ async def _ask(proxy: Proxy, stream: Stream, host: str, port: int) -> None:
             if answer is h11.NEED_DATA:
                 http.receive_data(await stream.read())
     except h11.RemoteProtocolError:
-        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} sent an invalid HTTP response") from None
+        raise Rejection(502, f"the proxy {proxy.host}:{proxy.port} sent an invalid HTTP response") from None
     if not 200 <= answer.status_code < 300:
         said = f"{answer.status_code} {answer.reason.decode('ascii', 'replace')}".strip()
-        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} did not connect to {host}: {said}")
-    stream.put_back(http.trailing_data[0])
+        raise Rejection(502, f"the proxy {proxy.host}:{proxy.port} did not connect to {host}: {said}")
+    stream.unread(http.trailing_data[0])
 
 
 @contextmanager
-def refusing(host: str) -> Iterator[None]:
-    """Report that a conversation with a server has failed as a `Refusal`."""
+def reject_on_error(host: str) -> Iterator[None]:
+    """Report that a conversation with a server has failed as a `Rejection`."""
     try:
         yield
     except OSError as error:
-        raise Refusal(502, _words(error, host)) from None
+        raise Rejection(502, _describe_error(error, host)) from None
     except FactoryWagerError as error:
-        raise Refusal(502, error.message) from None
+        raise Rejection(502, error.message) from None
 
 
-def _words(error: OSError, host: str) -> str:
+def _describe_error(error: OSError, host: str) -> str:
     """Why a server cannot be reached, as a clause."""
     if isinstance(error, TimeoutError):
-        return f"timed out after {_PATIENCE} seconds waiting for {host}"
+        return f"timed out after {_CONNECT_TIMEOUT} seconds waiting for {host}"
     if isinstance(error, (ConnectionResetError, *TLS_ENDED)):
         return f"{host} closed the connection"
     if isinstance(error, ssl.SSLError):
-        return tls_failure(error, host)
+        return describe_tls_error(error, host)
     # `asyncio` has words of its own for the system's errors, and no number if several addresses failed
     reason = error.strerror
     if error.errno is not None and error.errno > 0 and os.name != "nt":  # C's `strerror` knows none of Winsock's

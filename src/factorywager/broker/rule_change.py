@@ -11,12 +11,12 @@ from typing import Any
 from .. import __version__
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model.named_tuple import NamedTuple
-from ..project.location import started_from
+from ..project.location import resolve_start_directory
 from ..project.manifest import profiles
-from ..project.manifest.writing import UnwritableError, set_keys, with_text
-from ..project.manifest_file import ManifestChange, ManifestFile, manifest_at, nearest
+from ..project.manifest.writing import UneditableManifestError, append_to_list, set_keys
+from ..project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
 from ..project.manifest_search import ManifestSearch
-from ..project.project import Project, load
+from ..project.project import Project, load_project
 from ..project.trust import Trust
 
 
@@ -41,7 +41,7 @@ class RuleChange(NamedTuple):
         before, after = self.file.text.splitlines(), self.change.after.decode("utf-8-sig").splitlines()
         changed = [line for line in ndiff(before, after) if line[0] in "+-" and line[1:].strip()]
         table = f"[{'.'.join((*self.file.below, *self._place[:-1]))}]"
-        return [f"{self.file.shown}:", *([] if f"+ {table}" in changed else [f"  {table}"]), *changed]
+        return [f"{self.file.display_path}:", *([] if f"+ {table}" in changed else [f"  {table}"]), *changed]
 
     def write(self, selected: Sequence[str]) -> bool:
         """Write the file.  Returns whether the rule counts, because the project is allowed.
@@ -55,20 +55,20 @@ class RuleChange(NamedTuple):
             ConflictError: another program has changed the file since.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        before = _allowed(selected)
+        before = _list_allowed_profiles(selected)
         self.change.write()
         for names, project in before:
-            after = load(None, names, os.environ, __version__)
-            if self._is_alone(project.manifest.document, after.manifest.document):
+            after = load_project(None, names, os.environ, __version__)
+            if self._is_only_change(project.manifest.document, after.manifest.document):
                 Trust().allow(after)
         if sys.platform == "linux":
             from .containment.manifests import record_own_change
 
             with suppress(OSError, FactoryWagerError):  # the rule is written; at worst, a sandbox warns about it
                 record_own_change(self.change)
-        return Trust().is_allowed(load(None, selected, os.environ, __version__))
+        return Trust().is_allowed(load_project(None, selected, os.environ, __version__))
 
-    def _is_alone(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
+    def _is_only_change(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
         """Whether this rule is the only difference between two effective manifests."""
         (had, rest), (has, other) = (_split_list({**each, "origins": None}, self._place) for each in (before, after))
         return has in (had, [*had, self.request]) and rest == other
@@ -87,23 +87,27 @@ def plan_host(project: Project, host: str) -> RuleChange:
     Raises:
         ConflictError: nothing can be added to the file as it is written.
     """
-    start = started_from(None)
-    layers = ManifestSearch(start, os.environ).all(project.manifest.profiles).layers
+    start = resolve_start_directory(None)
+    layers = ManifestSearch(start, os.environ).find_all(project.manifest.profiles).layers
     trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
     if trees:
-        file = manifest_at(os.path.join(start, str(trees[-1].place(("agents", "hosts"))).rsplit(":", 2)[0]))
+        file = read_manifest_file(os.path.join(start, str(trees[-1].place(("agents", "hosts"))).rsplit(":", 2)[0]))
     else:
-        file = nearest(start, project.root)
+        file = find_nearest_manifest(start, project.root)
     table = (*file.below, "agents")
     try:
-        text = with_text(file.text, (*table, "hosts"), host) if trees else set_keys(file.text, table, {"hosts": [host]})
-    except UnwritableError as error:
+        text = (
+            append_to_list(file.text, (*table, "hosts"), host)
+            if trees
+            else set_keys(file.text, table, {"hosts": [host]})
+        )
+    except UneditableManifestError as error:
         hint = f'add "{host}" to `hosts` under [agents] manually, then run `fw allow`'
-        raise ConflictError(f"{file.shown}: {error}", hint=hint) from None
-    return RuleChange("", host, file, file.changed(text))
+        raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
+    return RuleChange("", host, file, file.plan_change(text))
 
 
-def planned(project: Project, name: str, request: str) -> RuleChange:
+def plan_rule(project: Project, name: str, request: str) -> RuleChange:
     """The change that lets one more request carry a variable's value.
 
     It is made where the variable has `requests` already, because a list replaces that of an earlier file; else in the
@@ -112,25 +116,25 @@ def planned(project: Project, name: str, request: str) -> RuleChange:
     Raises:
         ConflictError: nothing can be added to the file as it is written.
     """
-    start = started_from(None)
+    start = resolve_start_directory(None)
     places = project.manifest.origin(name, "requests")
     if places:
         path, line, column = places[-1].rsplit(":", 2)
-        file = manifest_at(os.path.join(start, path))
-        change = file.requesting(name, request, f"{line}:{column}")
+        file = read_manifest_file(os.path.join(start, path))
+        change = file.plan_request_rule(name, request, f"{line}:{column}")
     else:
-        file = nearest(start, project.root)
-        change = file.requesting(name, request)
+        file = find_nearest_manifest(start, project.root)
+        change = file.plan_request_rule(name, request)
     return RuleChange(name, request, file, change)
 
 
-def _allowed(selected: Sequence[str]) -> list[tuple[Sequence[str], Project]]:
+def _list_allowed_profiles(selected: Sequence[str]) -> list[tuple[Sequence[str], Project]]:
     """The project for each selection of profiles that is allowed: the user's, and each profile alone."""
-    known = profiles.declared(ManifestSearch(started_from(None), os.environ).base())
+    known = profiles.collect_profiles(ManifestSearch(resolve_start_directory(None), os.environ).list_base_layers())
     found: list[tuple[Sequence[str], Project]] = []
     for names in (selected, *([profile] for profile in known)):
         with suppress(ArgumentValueError):  # a profile may have mistakes of its own
-            project = load(None, names, os.environ, __version__)
+            project = load_project(None, names, os.environ, __version__)
             if Trust().is_allowed(project):
                 found.append((names, project))
     return found

@@ -11,18 +11,18 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final
 
 from ..errors import FactoryWagerError
-from ..transports.http_network import named_proxy
+from ..transports.http_network import read_proxy_variables
 from .lifetime import wait_for_command
-from .opening import Opening, send
+from .opening import BrokerEndpoint, send_document
 from .project_credentials import ProjectCredentials
 from .proxy import Broker
 from .status import ReportingBroker
 
-_BETWEEN_RECORDS: Final = 60.0  # seconds
+_FLUSH_INTERVAL: Final = 60.0  # seconds
 _HTTPS: Final = 443
 
 
-def _server(name: str) -> tuple[str, int]:
+def _parse_server(name: str) -> tuple[str, int]:
     host, _, port = name.partition(":")
     return host, int(port or _HTTPS)
 
@@ -34,24 +34,24 @@ class BrokerSession:
         places: for tests: the local port for each server (``HOST`` or ``HOST:PORT``). Any other server is an error.
     """
 
-    def __init__(self, opening: Opening, places: Mapping[str, int] | None = None) -> None:
+    def __init__(self, opening: BrokerEndpoint, places: Mapping[str, int] | None = None) -> None:
         self._opening = opening
         self._credentials = ProjectCredentials(None if opening.network is None else opening.network.report)
-        proxy, spared = named_proxy(os.environ)
+        proxy, spared = read_proxy_variables(os.environ)
         self._options: dict[str, Any] = {
             "password": opening.password,
             "authority": opening.authority,
-            "places": None if places is None else {_server(name): port for name, port in places.items()},
+            "places": None if places is None else {_parse_server(name): port for name, port in places.items()},
             "trusted": opening.trusted or None,
             "proxy": proxy,
             "no_proxy": spared,
-            "http_proxy": named_proxy(os.environ, "http")[0],
+            "http_proxy": read_proxy_variables(os.environ, "http")[0],
             "policy": self._credentials,
         }
         self._broker = ReportingBroker(self._credentials, **self._options)
         self._installs: Broker | None = None
 
-    def take(self, handed: Mapping[str, Any]) -> None:
+    def receive(self, handed: Mapping[str, Any]) -> None:
         """Take the credentials from `run`; later others, such as those of a new lease, from any thread."""
         if "downloads" in handed:  # `run --sandbox`, which has no project
             from .installs.downloads import DownloadBroker
@@ -59,7 +59,7 @@ class BrokerSession:
             report = None if self._opening.network is None else self._opening.network.report
             self._installs = DownloadBroker(handed["downloads"], report, self._options)
             return
-        self._credentials.take(handed)
+        self._credentials.receive(handed)
         self._broker.handed = handed
         variables, now = self._broker.environment, handed["tls_variables"]
         variables.update(now)  # before anything is removed: a connection must not miss PGSSLMODE meanwhile
@@ -87,7 +87,7 @@ class BrokerSession:
 
             def hear() -> None:
                 if line := lines.readline():
-                    send(channel, self._replied(json.loads(line)))
+                    send_document(channel, self._handle_update(json.loads(line)))
                 else:
                     loop.remove_reader(channel)  # `run` has become the command
 
@@ -99,23 +99,23 @@ class BrokerSession:
 
         if line := lines.readline():  # else `run` has found no command to start
             handed = json.loads(line)
-            self.take(handed)
+            self.receive(handed)
             self.serve(lambda: follow_run(handed["mark"]))
 
     async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
         ending = asyncio.ensure_future(until())
         broker = self._installs or self._broker
         serving = asyncio.create_task(broker.serve(self._opening.listener, self._opening.network))
-        while not (await asyncio.wait({serving, ending}, timeout=_BETWEEN_RECORDS, return_when="FIRST_COMPLETED"))[0]:
-            await asyncio.to_thread(self._credentials.record)
+        while not (await asyncio.wait({serving, ending}, timeout=_FLUSH_INTERVAL, return_when="FIRST_COMPLETED"))[0]:
+            await asyncio.to_thread(self._credentials.flush_records)
         serving.cancel()
         await asyncio.gather(serving, return_exceptions=True)
-        self._credentials.record()  # now, because `asyncio.run` goes on to wait for threads that may hang
+        self._credentials.flush_records()  # now, because `asyncio.run` goes on to wait for threads that may hang
 
-    def _replied(self, handed: Mapping[str, Any]) -> Mapping[str, Any]:
+    def _handle_update(self, handed: Mapping[str, Any]) -> Mapping[str, Any]:
         """Take other values, such as those of a new lease."""
         try:
-            self.take(handed)
+            self.receive(handed)
         except FactoryWagerError as error:
             return {"error": error.message, "hint": error.hint}
         return self._opening.answer

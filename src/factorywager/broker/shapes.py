@@ -15,8 +15,8 @@ from .parts import PATH, find_parts, is_public_segment
 
 TELEGRAM_TOKEN: Final = re.compile(r"(?P<id>[0-9]{5,16}):(?P<mark>AA)?(?P<secret>[\w-]{30,})", re.ASCII)
 
-_SHORTEST: Final = 16  # random characters in a part, so that it appears in no request by chance
-_TRIES: Final = 10
+_MIN_RANDOM_LENGTH: Final = 16  # random characters in a part, so that it appears in no request by chance
+_MAX_TRIES: Final = 10
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 # Twilio's SIDs start with two capitals.  Mailchimp's keys end with the data center, from which clients build the host.
 _HEX: Final = re.compile(r"(?P<start>AC|SK|MG|VA)?(?P<digits>[0-9a-f]{24,}|[0-9A-F]{24,})(?P<end>-us[0-9]{1,2})?")
@@ -29,13 +29,13 @@ _YEAR: Final = 365 * 86400
 def imitate_structure(value: str) -> str | None:
     """The value with random text in place of its secret parts; ``None`` if it has no parts."""
     if token := TELEGRAM_TOKEN.fullmatch(value):
-        return f"{_draw_number(len(token['id']))}:{token['mark'] or ''}{_draw_text(len(token['secret']))}"
+        return f"{_random_digits(len(token['id']))}:{token['mark'] or ''}{_random_text(len(token['secret']))}"
     if (key := _HEX.fullmatch(value)) and key["end"]:
         return imitate_key(value)
     parts = find_parts(value)
     if not parts:
         return None
-    for _ in range(_TRIES):  # random text rarely passes for a public word
+    for _ in range(_MAX_TRIES):  # random text rarely passes for a public word
         made = value
         for place, begin, end in reversed(parts):
             imitate = _imitate_path if place == PATH else _imitate_part
@@ -51,7 +51,7 @@ def imitate_key(value: str) -> str | None:
         return str(uuid4()).upper() if value.isupper() else str(uuid4())
     if found := _HEX.fullmatch(value):
         old = found["digits"]
-        new = _draw_number(len(old)) if old.isdigit() else token_hex(len(old))[: len(old)]
+        new = _random_digits(len(old)) if old.isdigit() else token_hex(len(old))[: len(old)]
         return f"{found['start'] or ''}{new.upper() if old.isupper() else new}{found['end'] or ''}"
     return _imitate_jwt(value)
 
@@ -65,15 +65,15 @@ def _imitate_path(path: str) -> str:
 def _imitate_id(text: str) -> str:
     """A path segment before the last one.  It is never replaced on its own, so it can be short."""
     if text.isdigit():
-        return _draw_number(max(len(text), 5))
-    return imitate_key(text) or _draw_text(max(len(text), 8)).upper()
+        return _random_digits(max(len(text), 5))
+    return imitate_key(text) or _random_text(max(len(text), 8)).upper()
 
 
 def _imitate_part(text: str) -> str:
-    if len(text) > _SHORTEST and len(text) % 4 == 0 and re.fullmatch("[A-Za-z0-9+/]+={1,2}", text):
+    if len(text) > _MIN_RANDOM_LENGTH and len(text) % 4 == 0 and re.fullmatch("[A-Za-z0-9+/]+={1,2}", text):
         size = len(text.rstrip("=")) * 3 // 4  # clients decode it
         return b64encode(token_bytes(size), altchars=b"Fw").decode()
-    return imitate_key(text) or _draw_text(max(len(text), _SHORTEST))
+    return imitate_key(text) or _random_text(max(len(text), _MIN_RANDOM_LENGTH))
 
 
 def _imitate_jwt(value: str) -> str | None:
@@ -94,7 +94,7 @@ def _imitate_jwt(value: str) -> str | None:
     start = f"{head}.{_encode_json({'jti': '', **made})}."
     if (len(value) - len(start)) % 4 == 1:  # no base64 text has such a length
         start = f"{head}.{_encode_json({'jti': '0', **made})}."
-    size = max((len(value) - len(start)) * 3 // 4, _SHORTEST)
+    size = max((len(value) - len(start)) * 3 // 4, _MIN_RANDOM_LENGTH)
     return start + _encode_base64(token_bytes(size))
 
 
@@ -106,10 +106,10 @@ def _encode_base64(data: bytes) -> str:
     return urlsafe_b64encode(data).decode().rstrip("=")
 
 
-def _draw_number(length: int) -> str:
+def _random_digits(length: int) -> str:
     return "1" + "".join(choice(digits) for _ in range(length - 1))  # 19 digits still fit into 64 bits
 
 
-def _draw_text(length: int) -> str:
+def _random_text(length: int) -> str:
     """Letters and digits that do not look like a word."""
     return choice(digits) + choice(ascii_letters) + "".join(choice(ascii_letters + digits) for _ in range(length - 2))

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from ..errors import UnavailableError
 
-TARGET: Final = "status.broker.invalid:443"  # no server can have this name (RFC 6761, 6.4)
+STATUS_TARGET: Final = "status.broker.invalid:443"  # no server can have this name (RFC 6761, 6.4)
 
 _TIMEOUT: Final = 40.0  # seconds; the broker may have to read a remote store
 
@@ -26,7 +26,9 @@ def fetch_status(address: str) -> dict[str, Any]:
     try:
         url = urlsplit(address)
         login = b64encode(f"{url.username}:{url.password}".encode()).decode()
-        head = f"CONNECT {TARGET} HTTP/1.1\r\nHost: {TARGET}\r\nProxy-Authorization: Basic {login}\r\n\r\n"
+        head = (
+            f"CONNECT {STATUS_TARGET} HTTP/1.1\r\nHost: {STATUS_TARGET}\r\nProxy-Authorization: Basic {login}\r\n\r\n"
+        )
         with socket.create_connection((url.hostname, url.port or 0), _TIMEOUT) as connection:
             connection.sendall(head.encode())
             with connection.makefile("rb") as response:

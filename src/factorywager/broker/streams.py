@@ -15,10 +15,10 @@ from contextlib import closing, suppress
 from time import monotonic
 from typing import Any, Final
 
-PIECE: Final = 1 << 16  # bytes that are read at once, and that wait for a slow reader
-LONGEST_HEAD: Final = 1 << 17  # bytes of a request or an answer; servers that take more than 64 KiB are rare
-_HALF_OPEN: Final = 60  # seconds; hardly any program ends one direction and waits so long for the other
-_AFTER_FAILURE: Final = 0.01  # seconds, so that a lasting failure to accept does not keep a processor busy
+CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once, and that wait for a slow reader
+MAX_HEAD_BYTES: Final = 1 << 17  # bytes of a request or an answer; servers that take more than 64 KiB are rare
+_HALF_OPEN_TIMEOUT: Final = 60  # seconds; hardly any program ends one direction and waits so long for the other
+_ACCEPT_RETRY_DELAY: Final = 0.01  # seconds, so that a lasting failure to accept does not keep a processor busy
 
 
 class Stream(asyncio.Protocol):
@@ -28,14 +28,14 @@ class Stream(asyncio.Protocol):
         accepted: is called with a connection that a client has made.
 
     Attributes:
-        arrived: bytes so far, as the network had them.
-        heard: when the last ones came, on the monotonic clock.
+        bytes_received: bytes so far, as the network had them.
+        last_received_at: when the last ones came, on the monotonic clock.
         alert: the reason with which the peer has ended TLS; empty if it gave none.
     """
 
     def __init__(self, accepted: Callable[[Stream], None] | None = None) -> None:
-        self.arrived = 0
-        self.heard = 0.0
+        self.bytes_received = 0
+        self.last_received_at = 0.0
         self.alert = ""
         self._accepted = accepted
         self._received = bytearray()
@@ -58,10 +58,10 @@ class Stream(asyncio.Protocol):
             self._accepted(self)
 
     def data_received(self, data: bytes) -> None:
-        self.arrived += len(data)
-        self.heard = monotonic()
+        self.bytes_received += len(data)
+        self.last_received_at = monotonic()
         self._received += data
-        if len(self._received) >= PIECE and not self._is_paused:
+        if len(self._received) >= CHUNK_SIZE and not self._is_paused:
             self._is_paused = True
             self._transport.pause_reading()
         _wake(self._reader)
@@ -75,7 +75,7 @@ class Stream(asyncio.Protocol):
         # it, and there a socket's number is no file descriptor.
         if exc is not None and os.name != "nt":
             with suppress(OSError):
-                while data := os.read(self._transport.get_extra_info("socket").fileno(), PIECE):
+                while data := os.read(self._transport.get_extra_info("socket").fileno(), CHUNK_SIZE):
                     self._received += data
         self._lost = True
         self._end()
@@ -96,7 +96,7 @@ class Stream(asyncio.Protocol):
 
     # What the broker calls
 
-    async def secure(self, context: ssl.SSLContext, host: str | None = None) -> None:
+    async def start_tls(self, context: ssl.SSLContext, host: str | None = None) -> None:
         """Begin TLS, as the client of a host or else as a server.
 
         Raises:
@@ -134,19 +134,19 @@ class Stream(asyncio.Protocol):
     async def read(self) -> bytes:
         """Some bytes; none when the peer has ended."""
         while self._tls is not None:
-            if data := self._decrypted():
+            if data := self._decrypt_available():
                 return data
             if data is None or not (more := await self._next()):
                 return b""
             self._incoming.write(more)
         return await self._next()
 
-    def put_back(self, data: bytes) -> None:
+    def unread(self, data: bytes) -> None:
         """Have what was read too early read again; not after TLS has begun."""
         self._received[:0] = data
 
     async def write(self, data: bytes) -> None:
-        """Send it, and wait while the peer has more to read than `PIECE`.
+        """Send it, and wait while the peer has more to read than `CHUNK_SIZE`.
 
         Raises:
             ConnectionResetError: the connection has ended.
@@ -166,13 +166,13 @@ class Stream(asyncio.Protocol):
         if self._writer is not None:
             await self._writer
 
-    def is_quiet(self) -> bool:
+    def is_idle(self) -> bool:
         """Whether the peer has neither sent anything that waits to be read nor ended the connection."""
         if self._tls is not None and self._received:  # tickets for a later session, or the end
             self._incoming.write(self._take())
-        return not self._received and not self._ended and (self._tls is None or self._decrypted() == b"")
+        return not self._received and not self._ended and (self._tls is None or self._decrypt_available() == b"")
 
-    def at_end(self, call: Callable[[], None] | None) -> None:
+    def set_eof_callback(self, call: Callable[[], None] | None) -> None:
         """Have this called when the peer ends the connection, at once if it has; ``None`` takes that back."""
         self._at_end = call
         if call is not None and self._ended:
@@ -181,7 +181,7 @@ class Stream(asyncio.Protocol):
     def end(self) -> None:
         """Send no more; the peer may go on."""
         if not self._lost and not self._transport.is_closing() and not self._has_finished:
-            self._say_goodbye()
+            self._shut_down_tls()
             self._has_finished = True
             with suppress(OSError):  # the peer has gone, which `connection_lost` tells
                 self._transport.write_eof()
@@ -189,14 +189,14 @@ class Stream(asyncio.Protocol):
     def close(self) -> None:
         """End both directions, after what was written has been sent."""
         if not self._lost and not self._transport.is_closing():
-            self._say_goodbye()
+            self._shut_down_tls()
             self._transport.close()
 
-    def break_off(self) -> None:
+    def abort(self) -> None:
         """End without the words that end TLS: the peer knows that something is missing."""
         self._transport.close()
 
-    def _say_goodbye(self) -> None:
+    def _shut_down_tls(self) -> None:
         if self._tls is not None and not self._has_finished:
             with suppress(ssl.SSLError):  # the peer has not said it yet, or has already
                 self._tls.unwrap()
@@ -216,13 +216,13 @@ class Stream(asyncio.Protocol):
             self._transport.resume_reading()
         return data
 
-    def _decrypted(self) -> bytes | None:
+    def _decrypt_available(self) -> bytes | None:
         """What is there; ``None`` after the end."""
         assert self._tls is not None
         pieces: list[bytes] = []
         while True:
             try:
-                piece = self._tls.read(PIECE)
+                piece = self._tls.read(CHUNK_SIZE)
             except ssl.SSLWantReadError:
                 break
             except ssl.SSLError as error:  # ended, or broken, which is an end without the words for it
@@ -260,18 +260,18 @@ async def accept_clients(listener: socket.socket, accepted: Callable[[Stream], N
                 connection, _ = await loop.sock_accept(listener)
                 await loop.connect_accepted_socket(lambda: Stream(accepted), connection)
             except OSError:
-                await asyncio.sleep(_AFTER_FAILURE)
+                await asyncio.sleep(_ACCEPT_RETRY_DELAY)
 
 
 async def tunnel(one: Stream, other: Stream) -> None:
     """Pass everything on in both directions, until both have ended, or one has and nothing comes from the other."""
-    left = {asyncio.create_task(_pass_on(one, other)), asyncio.create_task(_pass_on(other, one))}
+    left = {asyncio.create_task(_relay(one, other)), asyncio.create_task(_relay(other, one))}
     try:
         _, left = await asyncio.wait(left, return_when=asyncio.FIRST_COMPLETED)
         before = -1
-        while left and one.arrived + other.arrived > before:
-            before = one.arrived + other.arrived
-            _, left = await asyncio.wait(left, timeout=_HALF_OPEN)
+        while left and one.bytes_received + other.bytes_received > before:
+            before = one.bytes_received + other.bytes_received
+            _, left = await asyncio.wait(left, timeout=_HALF_OPEN_TIMEOUT)
     finally:
         for each in left:
             each.cancel()
@@ -279,7 +279,7 @@ async def tunnel(one: Stream, other: Stream) -> None:
         other.close()
 
 
-async def _pass_on(source: Stream, target: Stream) -> None:
+async def _relay(source: Stream, target: Stream) -> None:
     with suppress(ConnectionResetError):
         while data := await source.read():
             await target.write(data)

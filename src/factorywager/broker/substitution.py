@@ -7,10 +7,10 @@ from typing import Final
 from urllib.parse import unquote_to_bytes
 
 from ..model.named_tuple import NamedTuple
-from .credential import Credential
+from .credential import BrokerCredential
 from .parts import PATH, URL, USER, find_parts
 
-_SHORTEST: Final = 16  # characters; a shorter part, such as the id in a Telegram token, could appear by chance
+_MIN_PART_LENGTH: Final = 16  # characters; a shorter part, such as the id in a Telegram token, could appear by chance
 
 
 class Substitution(NamedTuple):
@@ -28,7 +28,7 @@ class Substitution(NamedTuple):
     server: tuple[str, int] | None = None
     prefix: str = ""
 
-    def read_value(self, credential: Credential) -> bytes | None:
+    def read_value(self, credential: BrokerCredential) -> bytes | None:
         """What replaces the text; ``None`` if the value is not stored or has no such part."""
         if not self.place or credential.value is None:
             return credential.value
@@ -57,7 +57,7 @@ def list_substitutions(placeholder: str) -> tuple[Substitution, ...]:
     found = [Substitution(placeholder.encode())]
     url = URL.fullmatch(placeholder)
     for place, begin, end in find_parts(placeholder):
-        if end - begin < _SHORTEST:
+        if end - begin < _MIN_PART_LENGTH:
             continue
         made = Substitution(placeholder[begin:end].encode(), place)
         if url is not None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ..model.fields import InvalidError
-from ..project.manifest.requests import SECRET, AllowedRequest, parse
-from .database import database_of
+from ..model.fields import InvalidValueError
+from ..project.manifest.requests import SECRET_MARKER, AllowedRequest, parse_request_rule
+from .database import parse_database_url
 from .parts import PATH, URL, find_parts
 from .shapes import TELEGRAM_TOKEN
 
@@ -24,13 +24,13 @@ _SDK_SETTINGS: Final = (
 
 def suggest_rule(value: bytes) -> AllowedRequest | None:
     """The rule for a value that shows where it goes.  It has no secret part of the value."""
-    if database := database_of(value):
-        return parse(database.request)
+    if database := parse_database_url(value):
+        return parse_request_rule(database.request)
     text = value.decode("latin-1").strip()
     if TELEGRAM_TOKEN.fullmatch(text) and ":AA" in text:
-        return parse(f"api.telegram.org/bot{SECRET}/*")
+        return parse_request_rule(f"api.telegram.org/bot{SECRET_MARKER}/*")
     if _TWILIO_ACCOUNT.fullmatch(text):
-        return parse(f"api.twilio.com/2010-04-01/Accounts/{SECRET}/**")
+        return parse_request_rule(f"api.twilio.com/2010-04-01/Accounts/{SECRET_MARKER}/**")
     url, parts = URL.fullmatch(text), find_parts(text)
     if url is None or not parts:  # without parts, the host itself may be the secret
         return None
@@ -38,10 +38,10 @@ def suggest_rule(value: bytes) -> AllowedRequest | None:
     if parts[0].place == PATH:
         # Discord's libraries insert an API version.
         start = "/api/**/webhooks/" if _DISCORD.fullmatch(host) else text[url.start("path") : parts[0].begin]
-        path = f"{start}{SECRET}/**"
+        path = f"{start}{SECRET_MARKER}/**"
     try:
-        return parse(f"{host}:{url['port'] or 443}{path}")
-    except InvalidError:
+        return parse_request_rule(f"{host}:{url['port'] or 443}{path}")
+    except InvalidValueError:
         return None
 
 

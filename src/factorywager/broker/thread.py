@@ -13,12 +13,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import PlatformError
 from ..transports.supervision import windows_folder
-from .opening import Opening
-from .process import BrokerAnswer
+from .opening import BrokerEndpoint
+from .process import BrokerConnectionInfo
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
-_LAST_WAIT: Final = 10.0  # seconds for the last records; a DNS lookup or a store that hangs is not waited for longer
+_SHUTDOWN_TIMEOUT: Final = (
+    10.0  # seconds for the last records; a DNS lookup or a store that hangs is not waited for longer
+)
 
 
 class BrokerThread:
@@ -28,7 +30,7 @@ class BrokerThread:
         debug: whether its own failures are shown on standard error.
 
     Raises:
-        FactoryWagerError: see `Opening`.
+        FactoryWagerError: see `BrokerEndpoint`.
         PlatformError: it cannot listen.
     """
 
@@ -39,13 +41,13 @@ class BrokerThread:
         with ExitStack() as opened:
             listener = opened.enter_context(_listen())
             folder = opened.enter_context(closing(windows_folder.WindowsFolder()))  # no secret goes there
-            self._opening = Opening(folder, listener)
-            from .session import BrokerSession  # after `Opening` has checked for the packages
+            self._opening = BrokerEndpoint(folder, listener)
+            from .session import BrokerSession  # after `BrokerEndpoint` has checked for the packages
 
             self._session = BrokerSession(self._opening)
             self._opened = opened.pop_all()
 
-    def hand_over(self, document: Mapping[str, Any]) -> BrokerAnswer:
+    def hand_over(self, document: Mapping[str, Any]) -> BrokerConnectionInfo:
         """Give it the credentials, or others later.
 
         Raises:
@@ -55,7 +57,7 @@ class BrokerThread:
         if self._thread is None:
             self._thread = threading.Thread(target=self._serve, name="factorywager-broker", daemon=True)
             self._thread.start()
-        return BrokerAnswer(**self._opening.answer)
+        return BrokerConnectionInfo(**self._opening.answer)
 
     def leave(self) -> None:
         """Do nothing: a thread cannot outlive this process."""
@@ -66,7 +68,7 @@ class BrokerThread:
             if self._thread is not None:
                 with suppress(InvalidStateError):  # the broker has failed, and no longer waits
                     self._over.set_result(None)
-                self._thread.join(_LAST_WAIT)
+                self._thread.join(_SHUTDOWN_TIMEOUT)
                 self._thread = None
 
     def _serve(self) -> None:

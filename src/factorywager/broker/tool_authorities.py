@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from ..transports.files.reading import read_found
+from ..transports.files.reading import read_regular_file
 
 
-def list_configured_authorities(environment: Mapping[str, str]) -> Iterator[str]:
+def list_configured_ca_files(environment: Mapping[str, str]) -> Iterator[str]:
     """Yield the paths of the CA files."""
     home = environment.get("HOME") or environment.get("USERPROFILE")
     if not home:
@@ -26,7 +26,7 @@ def list_configured_authorities(environment: Mapping[str, str]) -> Iterator[str]
     }
     for file, key in files.items():
         with suppress(OSError):
-            text = os.fsdecode(read_found(os.path.realpath(file), 1 << 20))
+            text = os.fsdecode(read_regular_file(os.path.realpath(file), 1 << 20))
             for value in re.findall(rf"""(?m)^\s*{key}\s*=\s*["']?([^"'\r\n]+)""", text):
                 path = re.sub(r"^(?:~|\$\{HOME\})(?=/)", lambda _: home, value.strip())
                 if os.path.isabs(path):

@@ -10,15 +10,15 @@ import threading
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ..audit.format.record import drafted
+from ..audit.format.record import draft_record
 from ..model import Ref
 from ..model.home import default_home
 
 if TYPE_CHECKING:
-    from ..audit.log import Log
+    from ..audit.log import AuditLog
 
 
-class UseRecords:
+class UseRecorder:
     """Counts the uses of each secret and server, and writes them to the audit log.
 
     Args:
@@ -36,28 +36,28 @@ class UseRecords:
         with self._lock:
             self._counts[entry, server] += 1
 
-    def record(self) -> None:
+    def flush(self) -> None:
         """Record the uses since the last time, if the log is on."""
         with self._lock:
             counts, self._counts = self._counts, Counter()
-        if not counts or (log := _log()) is None:
+        if not counts or (log := _open_audit_log()) is None:
             return
         drafts = []
         for (entry, server), count in counts.items():
             requests = f"{server}, {count:,} request{'' if count == 1 else 's'}"
             members = {"who": log.who, "store": self._store, "end": "ok", "by": "run"}
             of = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
-            drafts.append(drafted("use", members, of))
+            drafts.append(draft_record("use", members, of))
         if not log.write_soon(drafts):
             for _ in drafts:
-                log.miss()
+                log.count_missed()
 
 
-def _log() -> Log | None:
+def _open_audit_log() -> AuditLog | None:
     """The user's log, if there is one; a program that runs already notices when it is turned on."""
     directory = f"{default_home()}{os.sep}audit"
     if not os.path.exists(f"{directory}{os.sep}state"):
         return None
-    from ..audit.recorder import log_in
+    from ..audit.recorder import get_active_log
 
-    return log_in(directory)
+    return get_active_log(directory)

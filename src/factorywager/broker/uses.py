@@ -13,27 +13,27 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
 from typing import Final, Literal, TypeAlias
 
-from ..detection.tokens import known
+from ..detection.tokens import identify_token
 from ..errors import FactoryWagerError
-from ..model.fields import InvalidError
+from ..model.fields import InvalidValueError
 from ..model.home import state_directory
 from ..model.named_tuple import NamedTuple
-from ..project.manifest.requests import AllowedRequest, parse
+from ..project.manifest.requests import AllowedRequest, parse_request_rule
 from ..transports.files.lock import FileLock
 from ..transports.files.private import make_directory
 from ..transports.files.reading import read_owned
-from ..transports.files.writing import append, write_over
+from ..transports.files.writing import append, write_atomically
 
 # The last two are for a host, and have no variable.  "untrusted": a client rejected the broker's certificate.
-Outcome: TypeAlias = Literal["used", "refused", "blocked", "untrusted"]
+RequestOutcome: TypeAlias = Literal["used", "refused", "blocked", "untrusted"]
 
-_LONGEST: Final = 1 << 16  # bytes of the file; then its lines are summed up, and the latest are kept
-_LONGEST_REQUEST: Final = 600  # characters
-_PATIENCE: Final = 5.0  # seconds for the lock, which others hold for a millisecond
-_PAUSE: Final = 0.001
+_MAX_LOG_BYTES: Final = 1 << 16  # bytes of the file; then its lines are summed up, and the latest are kept
+_MAX_REQUEST_LENGTH: Final = 600  # characters
+_LOCK_TIMEOUT: Final = 5.0  # seconds for the lock, which others hold for a millisecond
+_LOCK_RETRY_DELAY: Final = 0.001
 
 
-class Use(NamedTuple):
+class RuleUse(NamedTuple):
     """A count of equal requests or blocked connections.
 
     Attributes:
@@ -44,12 +44,12 @@ class Use(NamedTuple):
 
     name: str
     request: str
-    outcome: Outcome
+    outcome: RequestOutcome
     times: int
     last: int
 
 
-class Uses:
+class RuleUsageLog:
     """The log of one project's used rules, rejected requests and blocked hosts.
 
     Args:
@@ -64,62 +64,62 @@ class Uses:
         name = sha256(os.fsencode(root)).hexdigest()[:32]
         self._path = state and os.path.join(state, "uses", f"{name}.log")
 
-    def note(
-        self, outcome: Outcome, name: str, request: str, rules: Sequence[AllowedRequest] = (), *, times: int = 1
+    def record(
+        self, outcome: RequestOutcome, name: str, request: str, rules: Sequence[AllowedRequest] = (), *, times: int = 1
     ) -> None:
         """Write down that a request was allowed or refused, so many times.
 
         Any process may call this at any time, and any thread that may wait for a file.
 
         Args:
-            request: see `Use`.  Of one with a credential in it, only the beginning is kept.
+            request: see `RuleUse`.  Of one with a credential in it, only the beginning is kept.
             rules: the variable's.  The one that allows the request is noted in its place, so that the list stays short.
         """
         if self._path is None:
             return
-        if outcome == "used" and (rule := rule_for(outcome, request, rules)) is not None:
+        if outcome == "used" and (rule := find_matching_rule(outcome, request, rules)) is not None:
             request = str(rule)
-        if known(request) is not None:
+        if identify_token(request) is not None:
             request = request.partition("/")[0]
-        use = Use(name, request[:_LONGEST_REQUEST], outcome, times, int(time.time()))
+        use = RuleUse(name, request[:_MAX_REQUEST_LENGTH], outcome, times, int(time.time()))
         with suppress(FactoryWagerError):
             make_directory(os.path.dirname(self._path))
             with closing(FileLock(f"{self._path}.lock")) as lock:
-                end = time.monotonic() + _PATIENCE
-                while not (has_lock := lock.obtain()) and time.monotonic() < end:
-                    time.sleep(_PAUSE)
+                end = time.monotonic() + _LOCK_TIMEOUT
+                while not (has_lock := lock.try_acquire()) and time.monotonic() < end:
+                    time.sleep(_LOCK_RETRY_DELAY)
                 if has_lock:
                     self._add(self._path, use)
 
-    def _add(self, path: str, use: Use) -> None:
-        raw = read_owned(path, 2 * _LONGEST) or b""
-        line = (b"" if raw[-1:] in (b"", b"\n") else b"\n") + _line(use)  # behind a line that was cut off
-        if raw and len(raw) + len(line) <= _LONGEST:
+    def _add(self, path: str, use: RuleUse) -> None:
+        raw = read_owned(path, 2 * _MAX_LOG_BYTES) or b""
+        line = (b"" if raw[-1:] in (b"", b"\n") else b"\n") + _encode_use(use)  # behind a line that was cut off
+        if raw and len(raw) + len(line) <= _MAX_LOG_BYTES:
             append(path, line)
             return
         kept: list[bytes] = []
-        room = _LONGEST // 2
-        for each in sorted(_summed([*_read(raw), use]), key=lambda each: each.last)[::-1]:
-            kept.insert(0, _line(each))
+        room = _MAX_LOG_BYTES // 2
+        for each in sorted(_merge_uses([*_parse_uses(raw), use]), key=lambda each: each.last)[::-1]:
+            kept.insert(0, _encode_use(each))
             room -= len(kept[0])
             if room < 0:
                 break
-        write_over(path, b"".join(kept), 0o600)
+        write_atomically(path, b"".join(kept), 0o600)
 
-    def all(self) -> list[Use]:
+    def read_all(self) -> list[RuleUse]:
         """Each variable and request once for each outcome, in the order in which they were first noted.
 
         Raises:
             AccessDeniedError, PlatformError: the file cannot be read.
         """
-        return _summed(_read((self._path and read_owned(self._path, 2 * _LONGEST)) or b""))
+        return _merge_uses(_parse_uses((self._path and read_owned(self._path, 2 * _MAX_LOG_BYTES)) or b""))
 
 
-def rule_for(outcome: Outcome, request: str, rules: Sequence[AllowedRequest]) -> AllowedRequest | None:
+def find_matching_rule(outcome: RequestOutcome, request: str, rules: Sequence[AllowedRequest]) -> AllowedRequest | None:
     """The rule of this text, or the first that allows the request that the text describes."""
     try:
-        wanted = parse(request)
-    except InvalidError:
+        wanted = parse_request_rule(request)
+    except InvalidValueError:
         return None
     if wanted in rules:
         return wanted
@@ -132,22 +132,22 @@ def rule_for(outcome: Outcome, request: str, rules: Sequence[AllowedRequest]) ->
     return None
 
 
-def _line(use: Use) -> bytes:
+def _encode_use(use: RuleUse) -> bytes:
     return json.dumps(use).encode() + b"\n"
 
 
-def _read(raw: bytes) -> list[Use]:
+def _parse_uses(raw: bytes) -> list[RuleUse]:
     found = []
     for line in raw.splitlines():
         with suppress(ValueError, TypeError):  # a line that was cut off
             name, request, outcome, count, last = json.loads(line)
             if outcome in ("used", "refused", "blocked", "untrusted"):
-                found.append(Use(str(name), str(request), outcome, int(count), int(last)))
+                found.append(RuleUse(str(name), str(request), outcome, int(count), int(last)))
     return found
 
 
-def _summed(uses: Iterable[Use]) -> list[Use]:
-    found: dict[tuple[str, str, str], Use] = {}
+def _merge_uses(uses: Iterable[RuleUse]) -> list[RuleUse]:
+    found: dict[tuple[str, str, str], RuleUse] = {}
     for use in uses:
         before = found.get(use[:3])
         found[use[:3]] = (

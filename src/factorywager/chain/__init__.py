@@ -16,18 +16,18 @@ from ..errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFou
 from ..flow import Deadline, Flow, Request
 from ..model import Ref, Secret
 from ..model.operation import Caller, Operation, Verb
-from ..model.ref import LONGEST_NAME, listing
+from ..model.ref import MAX_NAME_LENGTH, format_list_hint
 from ..model.secret import is_protected
-from ..stores.choice import Choice, choice_of
+from ..stores.choice import StoreChoice, as_choice
 from ..stores.store import PLAIN, Options, Store, Terms
 from . import verbs
-from .links import Context, Links, Unlocker
+from .links import MiddlewareStack, OperationContext, Unlocker
 
 if TYPE_CHECKING:
     from typing import Self
 
     from ..model import Foreign, Info, Version
-    from ..model.several import Several
+    from ..model.several import PartialValues
     from ..stores.abilities import Watch
 
 NOT_FOUND: Final = "secret not found"  # the start of the message of `missing`
@@ -39,7 +39,7 @@ E = TypeVar("E", bound=FactoryWagerError)
 _CREATING: Final = frozenset((Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.GET_OR_CREATE))
 
 
-class ChainedOperations:
+class BaseOperations:
     """The operations on one store, with a middleware stack, a timeout and prompt settings.
 
     Args:
@@ -59,8 +59,8 @@ class ChainedOperations:
 
     def __init__(
         self,
-        store: Store | Choice,
-        links: Links,
+        store: Store | StoreChoice,
+        links: MiddlewareStack,
         *,
         timeout: float | None,
         interactive: bool,
@@ -68,7 +68,7 @@ class ChainedOperations:
         caller: Caller,
         unlocker: Unlocker | None = None,
     ) -> None:
-        self.store = choice_of(store)
+        self.store = as_choice(store)
         self.timeout = timeout
         self.interactive = interactive
         self.strict = strict
@@ -87,7 +87,7 @@ class ChainedOperations:
 
     @property
     def name(self) -> str:
-        """The name of the store; see `Choice.find_name`."""
+        """The name of the store; see `StoreChoice.find_name`."""
         store = self.store.chosen
         return self.store.find_name(self.terms()) if store is None else store.name
 
@@ -98,26 +98,26 @@ class ChainedOperations:
 
     def internally(self, reason: str) -> Self:
         """Return a copy for internal bookkeeping, which may write to reserved services (`ref.is_reserved`)."""
-        return self._but(caller=self.caller._replace(reason=reason, internal=True))
+        return self._copy_with(caller=self.caller._replace(reason=reason, internal=True))
 
     def declared(self) -> Self:
         """Return a copy for secrets that a manifest declares, which skips best-practice warnings.
 
         .. versionadded:: 1.4
         """
-        return self._but(strict=self.strict or None)
+        return self._copy_with(strict=self.strict or None)
 
     @cached_property
     def texts(self) -> Self:
         """A copy for callers that read values as text, so that observers see an error for a binary value."""
-        return self._but(_for_text=True)
+        return self._copy_with(_for_text=True)
 
     def until(self, deadline: Deadline) -> Self:
         """Return a copy whose timeout is the time left until this deadline.
 
         .. versionadded:: 1.4
         """
-        return self._but(timeout=deadline.to_timeout())
+        return self._copy_with(timeout=deadline.to_timeout())
 
     def terms(self) -> Terms:
         """Return the deadline and prompt permission for an operation that starts now."""
@@ -140,20 +140,20 @@ class ChainedOperations:
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref) -> Flow[Secret | None]:
-        return self._do(Verb.GET, ref.service, (ref.name,), _read, ref)
+        return self._run_operation(Verb.GET, ref.service, (ref.name,), _read, ref)
 
     def set(self, ref: Ref, value: Secret, options: Options = PLAIN) -> Flow[None]:
         """Store ``value``, which is wiped when this ends; an empty one deletes the entry."""
-        flow = self._do(Verb.SET, ref.service, (ref.name,), verbs.entries.write, ref, value, options, self)
-        return _wiping([value], flow)
+        flow = self._run_operation(Verb.SET, ref.service, (ref.name,), verbs.entries.write, ref, value, options, self)
+        return _wipe_after([value], flow)
 
     def delete(self, ref: Ref, *, for_good: bool = False) -> Flow[bool]:
         """Delete a secret. ``for_good`` also purges what the store keeps of deleted secrets."""
         act = verbs.entries.purge if for_good else verbs.entries.delete
-        return self._do(Verb.DELETE, ref.service, (ref.name,), act, ref)
+        return self._run_operation(Verb.DELETE, ref.service, (ref.name,), act, ref)
 
     def exists(self, ref: Ref) -> Flow[bool]:
-        return self._do(Verb.EXISTS, ref.service, (ref.name,), verbs.entries.exists, ref)
+        return self._run_operation(Verb.EXISTS, ref.service, (ref.name,), verbs.entries.exists, ref)
 
     def require(self, ref: Ref) -> Flow[Secret]:
         """The entry's value; a missing entry is a `NotFoundError`."""
@@ -167,7 +167,7 @@ class ChainedOperations:
 
         .. versionadded:: 1.4
         """
-        return self.error(NotFoundError, f"{NOT_FOUND}{consequence}", ref, hint=listing(self.name, ref))
+        return self.error(NotFoundError, f"{NOT_FOUND}{consequence}", ref, hint=format_list_hint(self.name, ref))
 
     def text(self, ref: tuple[str, str], secret: Secret) -> str:
         """The value of an entry as text; the secret is wiped.
@@ -191,13 +191,13 @@ class ChainedOperations:
     def get_or_create(self, ref: Ref, make: Callable[[], Secret | Request[Secret]]) -> Flow[Secret]:
         """The entry's value, made and stored first if there is none; all callers get the one that is stored."""
         act = verbs.making.get_or_create
-        return self._do(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self)
+        return self._run_operation(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self)
 
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None = None) -> Flow[list[Info]]:
         """Every entry of a service, or of all but the reserved ones; a caller that is internal sees these too."""
-        return self._do(Verb.LIST, service, (), verbs.entries.list_entries, service)
+        return self._run_operation(Verb.LIST, service, (), verbs.entries.list_entries, service)
 
     def get_many(self, service: str, names: Sequence[str] | None = None) -> Flow[dict[str, Secret]]:
         """The values of these names, or of all; absent ones are left out.
@@ -212,20 +212,22 @@ class ChainedOperations:
             raise error
         return found
 
-    def get_readable(self, service: str, names: Sequence[str] | None = None) -> Flow[Several[Secret]]:
+    def get_readable(self, service: str, names: Sequence[str] | None = None) -> Flow[PartialValues[Secret]]:
         """Like `get_many`, but an unreadable secret does not fail the others. See `PartialValues`.
 
         .. versionadded:: 1.4
         """
-        return self._do(Verb.GET_MANY, service, tuple(names or ()), verbs.reading.read_many, service, names)
+        return self._run_operation(Verb.GET_MANY, service, tuple(names or ()), verbs.reading.read_many, service, names)
 
     def set_many(self, service: str, values: Mapping[str, Secret], options: Options = PLAIN) -> Flow[None]:
         """Store several: as one change if the store can, else each for itself.
 
         When some fail, the first one's error is raised, and its ``stored`` names those that are stored nevertheless.
         """
-        flow = self._do(Verb.SET_MANY, service, tuple(values), verbs.entries.write_many, service, values, options, self)
-        return _wiping(values.values(), flow)
+        flow = self._run_operation(
+            Verb.SET_MANY, service, tuple(values), verbs.entries.write_many, service, values, options, self
+        )
+        return _wipe_after(values.values(), flow)
 
     def create_many(self, service: str, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
         """Store those that are absent, as one change; returns the names of those that were there, and stay as they are.
@@ -233,18 +235,20 @@ class ChainedOperations:
         Raises:
             ArgumentValueError: the store is not `CreatesMany`.
         """
-        flow = self._do(Verb.CREATE_MANY, service, tuple(values), verbs.entries.create_many, service, values, self)
-        return _wiping(values.values(), flow)
+        flow = self._run_operation(
+            Verb.CREATE_MANY, service, tuple(values), verbs.entries.create_many, service, values, self
+        )
+        return _wipe_after(values.values(), flow)
 
     def delete_many(self, service: str, names: Sequence[str]) -> Flow[None]:
         """Delete those that are there: as one change if the store can, else one by one.
 
         .. versionadded:: 1.4
         """
-        return self._do(Verb.DELETE_MANY, service, tuple(names), verbs.entries.delete_many, service, names)
+        return self._run_operation(Verb.DELETE_MANY, service, tuple(names), verbs.entries.delete_many, service, names)
 
     def watch(self, service: str | None) -> Flow[Watch]:
-        return self._do(Verb.WATCH, service, (), verbs.entries.watch, service)
+        return self._run_operation(Verb.WATCH, service, (), verbs.entries.watch, service)
 
     # --- history ------------------------------------------------------------------------------
 
@@ -254,11 +258,11 @@ class ChainedOperations:
         Raises (as the other two):
             ArgumentValueError: the store is neither `KeepsVersions` nor an operating system's own.
         """
-        return self._do(Verb.VERSIONS, ref.service, (ref.name,), verbs.entries.versions, ref)
+        return self._run_operation(Verb.VERSIONS, ref.service, (ref.name,), verbs.entries.versions, ref)
 
     def get_version(self, ref: Ref, number: int) -> Flow[Secret | None]:
         """One of the values that `versions` lists; ``None`` if the store does not have it (any more)."""
-        return self._do(Verb.GET_VERSION, ref.service, (ref.name,), verbs.entries.get_version, ref, number)
+        return self._run_operation(Verb.GET_VERSION, ref.service, (ref.name,), verbs.entries.get_version, ref, number)
 
     def restore(self, ref: Ref, number: int) -> Flow[None]:
         """Make an earlier value the current one again, as a new version.
@@ -266,13 +270,13 @@ class ChainedOperations:
         Raises:
             NotFoundError: the store does not have that version, or no longer has it.
         """
-        return self._do(Verb.RESTORE, ref.service, (ref.name,), verbs.entries.restore, ref, number, self)
+        return self._run_operation(Verb.RESTORE, ref.service, (ref.name,), verbs.entries.restore, ref, number, self)
 
     # --- protected entries (see ``protection/``) -----------------------------------------------
 
     def locked(self) -> Self:
         """The same, but protected values stay locked, even if this command may unlock them."""
-        return self._but(unlocker=Unlocker())
+        return self._copy_with(unlocker=Unlocker())
 
     def unprompted(self) -> Self:
         """The same, but protected values are decrypted only if this command has already unlocked their key."""
@@ -282,15 +286,15 @@ class ChainedOperations:
 
     def stored(self) -> Self:
         """The same, but protected values are read in their stored form, and may be written in it."""
-        return self._but(uses_stored_form=True)
+        return self._copy_with(uses_stored_form=True)
 
     def protecting(self) -> Self:
         """The same, but every value is written encrypted."""
-        return self._but(protects=True)
+        return self._copy_with(protects=True)
 
     def unprotecting(self) -> Self:
         """The same, but no value is written encrypted, which removes the protection of its entry."""
-        return self._but(protects=False)
+        return self._copy_with(protects=False)
 
     def find_protected(self, service: str, names: Sequence[str] | None = None) -> Flow[builtins.list[str]]:
         """Return the protected entries among ``names``, or in the whole service. Never prompts."""
@@ -298,7 +302,9 @@ class ChainedOperations:
 
         if not can_protect((yield from self.serving(self.terms())).name) or (names is not None and not names):
             return []
-        return sorted((yield from self._do(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names)))
+        return sorted(
+            (yield from self._run_operation(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names))
+        )
 
     def encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
         """Return the stored form of a value for a protected entry, without writing it. Never prompts."""
@@ -326,13 +332,15 @@ class ChainedOperations:
 
     def list_foreign(self, service: str | None = None, *, nameless: bool = False) -> Flow[Sequence[Foreign]]:
         """Entries that other programs wrote, in forms that the store knows; with ``nameless`` also without a user."""
-        return self._do(Verb.LIST_FOREIGN, service, (), verbs.entries.list_foreign, service, nameless)
+        return self._run_operation(Verb.LIST_FOREIGN, service, (), verbs.entries.list_foreign, service, nameless)
 
     def get_foreign(self, entry: Foreign) -> Flow[Secret | None]:
-        return self._do(Verb.GET_FOREIGN, entry.service, (entry.name,), verbs.entries.get_foreign, entry)
+        return self._run_operation(Verb.GET_FOREIGN, entry.service, (entry.name,), verbs.entries.get_foreign, entry)
 
     def delete_foreign(self, entry: Foreign) -> Flow[bool]:
-        return self._do(Verb.DELETE_FOREIGN, entry.service, (entry.name,), verbs.entries.delete_foreign, entry)
+        return self._run_operation(
+            Verb.DELETE_FOREIGN, entry.service, (entry.name,), verbs.entries.delete_foreign, entry
+        )
 
     # --- the store itself ---------------------------------------------------------------------
 
@@ -340,11 +348,11 @@ class ChainedOperations:
         self, verb: Verb, act: Callable[[Store, Terms], Flow[T]], service: str | None = None, *names: str
     ) -> Flow[T]:
         """Act on the store itself (``vault_admin/vault.py``), or in a way that few stores allow (``sync/side.py``)."""
-        return self._do(verb, service, names, act)
+        return self._run_operation(verb, service, names, act)
 
     # --- within -------------------------------------------------------------------------------
 
-    def _but(self, **changes: Any) -> Self:
+    def _copy_with(self, **changes: Any) -> Self:
         other = object.__new__(type(self))
         other.__dict__.update(self.__dict__, **changes)
         other.__dict__.pop("texts", None)
@@ -352,9 +360,9 @@ class ChainedOperations:
 
     def kept(self, verb: Verb, service: str, names: tuple[str, ...], value: T) -> Flow[T]:
         """Pass a cache hit through the middleware without calling the store."""
-        return self._do(verb, service, names, _given, value)
+        return self._run_operation(verb, service, names, _return_cached, value)
 
-    def _do(
+    def _run_operation(
         self,
         verb: Verb,
         service: str | None,
@@ -366,11 +374,13 @@ class ChainedOperations:
 
         Every verb reaches the store this way. Errors are annotated with the store and the secret.
         """
-        if verb in _CREATING and service is not None and max(map(len, (service, *names))) > LONGEST_NAME:
+        if verb in _CREATING and service is not None and max(map(len, (service, *names))) > MAX_NAME_LENGTH:
             yield from self.reject_new_long_names(service, names)
         operation = Operation(verb, service, names, self.caller)
         unlocker = None if self.uses_stored_form else self.unlocker
-        context = Context(self.store, self.timeout, self.interactive, act is _given, self._for_text, unlocker)
+        context = OperationContext(
+            self.store, self.timeout, self.interactive, act is _return_cached, self._for_text, unlocker
+        )
         try:
             result = yield from self._links.flow(operation, context, act, args)
         except (StoreError, ImportError, OSError) as raised:
@@ -398,9 +408,9 @@ class ChainedOperations:
             return
         for name in names:
             size = max(len(service), len(name))
-            if size > LONGEST_NAME and not (yield from self.exists(Ref(service, name))):
+            if size > MAX_NAME_LENGTH and not (yield from self.exists(Ref(service, name))):
                 raise ArgumentValueError(  # without the name, which may be a value in the wrong place
-                    f"the name or service is too long: {size:,} characters (the limit is {LONGEST_NAME:,})",
+                    f"the name or service is too long: {size:,} characters (the limit is {MAX_NAME_LENGTH:,})",
                     hint="choose a shorter name, and check that the name comes before the value",
                 )
 
@@ -412,13 +422,13 @@ def _read(store: Store, terms: Terms, ref: Ref) -> Flow[Secret | None]:
     return value
 
 
-def _given(store: Store, terms: Terms, value: T) -> Flow[T]:
+def _return_cached(store: Store, terms: Terms, value: T) -> Flow[T]:
     """The value that the cache has, in place of the store's."""
     yield from ()
     return value
 
 
-def _wiping(values: Iterable[Secret], flow: Flow[T]) -> Flow[T]:
+def _wipe_after(values: Iterable[Secret], flow: Flow[T]) -> Flow[T]:
     """Wipe ``values`` when ``flow`` ends, also if a link refuses it before they are used."""
     try:
         return (yield from flow)

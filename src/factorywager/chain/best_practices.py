@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from ..errors import ArgumentValueError, BestPracticeWarning, warn
 from ..model import Ref, Secret
 
-_LONGEST_CREDENTIAL = 4096  # bytes
+_MAX_CREDENTIAL_SIZE = 4096  # bytes
 
 # Bytes that are examined.  What a document is shows at its beginning, and a megabyte takes these expressions 0.3 s, for
 # which an event loop would stand still.
-_EXAMINED = 1 << 16
+_MAX_EXAMINED = 1 << 16
 
 # Service-account files, key sets and PEM blocks are documents and credentials at once.
 _CREDENTIAL_DOCUMENT = re.compile(
@@ -30,7 +30,7 @@ _LINE = re.compile(rb"[^\r\n]+")
 _PROSE = re.compile(rb"\S\s+\S+\s+\S")
 
 
-def advise(ref: Ref, value: Secret, strict: bool | None) -> None:
+def check_best_practices(ref: Ref, value: Secret, strict: bool | None) -> None:
     """Warn of every breach, before ``value`` is stored under ``ref``.
 
     ``strict`` is `Operations`' own.  This is not a link of the chain: it needs the value, and an `Operation` has none.
@@ -38,13 +38,13 @@ def advise(ref: Ref, value: Secret, strict: bool | None) -> None:
     Raises:
         ArgumentValueError: there is a breach, and ``strict`` is true.
     """
-    for sentence in advice(ref, value) if strict is not None else ():
+    for sentence in list_violations(ref, value) if strict is not None else ():
         if strict:
             raise ArgumentValueError(sentence, hint="strict mode is on, so nothing was stored")
         warn(sentence, BestPracticeWarning)
 
 
-def advice(ref: Ref, value: Secret) -> Iterator[str]:
+def list_violations(ref: Ref, value: Secret) -> Iterator[str]:
     """The breaches of best practices in storing ``value`` under ``ref``, a sentence each."""
     if "." not in ref.service:
         yield (
@@ -52,7 +52,7 @@ def advice(ref: Ref, value: Secret) -> Iterator[str]:
             f"reverse-domain name such as 'com.example.tool'"
         )
     with value.bytes as view:
-        kind = _configuration(view)
+        kind = _detect_config_format(view)
     if kind is not None:
         yield (
             f"the value of {ref} looks like {kind}, not a credential; keep configuration in a file and store only its "
@@ -60,18 +60,18 @@ def advice(ref: Ref, value: Secret) -> Iterator[str]:
         )
 
 
-def _configuration(view: memoryview) -> str | None:
+def _detect_config_format(view: memoryview) -> str | None:
     """The kind of configuration that the value seems to be; ``None`` if it does not."""
-    end = min(len(view), _EXAMINED)
+    end = min(len(view), _MAX_EXAMINED)
     if _CREDENTIAL_DOCUMENT.search(view, 0, end):
         return None
     if _is_json(view, end):
         return "a JSON document"
-    if _every_line(_TOML_LINE, view, end):
+    if _all_lines_match(_TOML_LINE, view, end):
         return "a TOML or INI document"
-    if _every_line(_YAML_LINE, view, end):
+    if _all_lines_match(_YAML_LINE, view, end):
         return "a YAML document"
-    if len(view) > _LONGEST_CREDENTIAL and _PROSE.search(view, 0, end):
+    if len(view) > _MAX_CREDENTIAL_SIZE and _PROSE.search(view, 0, end):
         return f"{len(view) // 1024} KiB of text"
     return None
 
@@ -89,7 +89,7 @@ def _is_json(view: memoryview, end: int) -> bool:
     return view[last] == ord("]")
 
 
-def _every_line(shape: re.Pattern[bytes], view: memoryview, end: int) -> bool:
+def _all_lines_match(shape: re.Pattern[bytes], view: memoryview, end: int) -> bool:
     """Whether there are several lines and each has the shape; matched by position, so that no line is copied.
 
     A line that continues after ``end`` is not counted.

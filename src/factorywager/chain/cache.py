@@ -22,11 +22,11 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, cast
 
 from ..flow import Flow, Lock, OneAtATime, forks
-from ..flow.request import LONGEST
+from ..flow.request import MAX_TIMEOUT
 from ..model import Ref, Secret
 from ..model.arena import Arena
 from ..model.named_tuple import NamedTuple
-from ..model.several import Several
+from ..model.several import PartialValues
 from ..stores import isolation
 from ..stores.abilities import Coherent, Stamp, Stamps
 from ..stores.store import Store, Terms
@@ -38,7 +38,7 @@ _ARENA_BYTES = 1024 * 1024
 _NEVER = object()  # equal to no stamp, and to no absent one
 
 
-class Moment(NamedTuple):
+class CacheSnapshot(NamedTuple):
     """The state of the store, and of the cache, before a read; reads are numbered as they begin."""
 
     stamp: Stamp | None
@@ -46,7 +46,7 @@ class Moment(NamedTuple):
     number: int
 
 
-class _Tally:
+class _ReadCounter:
     """The number of reads of one entry from the cache.  ``add`` is one step for every thread, so that none is lost."""
 
     __slots__ = ("_last", "add")
@@ -67,11 +67,11 @@ class _Entry:
 
     __slots__ = ("count", "gone", "place", "text", "until")
 
-    def __init__(self, place: slice, text: Callable[[], str], until: float, tally: _Tally) -> None:
+    def __init__(self, place: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
         self.place = place
         self.text = text
         self.until = until
-        self.count = tally.add
+        self.count = counter.add
         self.gone = False
 
 
@@ -83,17 +83,17 @@ class Cache:
     """
 
     def __init__(self, seconds: float) -> None:
-        self._seconds = min(seconds, LONGEST)
+        self._seconds = min(seconds, MAX_TIMEOUT)
         self._clears = 0
-        self._begin()
+        self._reset()
         forks.reset_in_child(self)
         isolation.close_at_change(self)
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         self._process = getpid()
         self._arena: Arena | None = None
         self._entries: dict[Any, _Entry] = {}
-        self._tallies: dict[Ref, _Tally] = {}
+        self._counters: dict[Ref, _ReadCounter] = {}
         self._numbers = count()
         self._not_before: dict[Ref, int] = {}  # what was read by one that began earlier is not kept
         self._stamps: Stamps | None = None
@@ -102,19 +102,19 @@ class Cache:
         self._lock = OneAtATime("the cache")
         self._starting = Lock("the cache's change watcher")
 
-    def look(self, key: Any) -> str | None:
+    def lookup(self, key: Any) -> str | None:
         """Return the cached value of ``(service, name)`` if it is still valid. Never blocks or calls the store."""
         if getpid() != self._process:
-            forks.notice()
+            forks.detect_fork()
         entry, stamps = self._entries.get(key), self._stamps
         if entry is None or stamps is None:
             return None
         stamp = stamps.stamp
         if stamp != self._stamp:
-            self._follow(stamp)
+            self._invalidate_if_changed(stamp)
             return None
         if monotonic() >= entry.until:
-            self._sweep()
+            self._drop_expired()
             return None
         try:
             text = entry.text()
@@ -126,19 +126,19 @@ class Cache:
         entry.count()
         return text
 
-    def look_all(self, service: Any, names: Sequence[Any]) -> Several[str] | None:
+    def lookup_all(self, service: Any, names: Sequence[Any]) -> PartialValues[str] | None:
         """The values of all these names, or ``None``.  The stamp is read once; on a vault that is most of the cost."""
         if getpid() != self._process:
-            forks.notice()
+            forks.detect_fork()
         stamps, find, now = self._stamps, self._entries.get, monotonic()
         if stamps is None:
             return None
         stamp = stamps.stamp
         if stamp != self._stamp:
-            self._follow(stamp)
+            self._invalidate_if_changed(stamp)
             return None
         seen: list[_Entry] = []
-        values: Several[str] = Several()
+        values: PartialValues[str] = PartialValues()
         try:
             for name in names:
                 entry = find((service, name))
@@ -149,7 +149,7 @@ class Cache:
         except UnicodeDecodeError:
             return None
         for entry in seen:
-            if entry.gone:  # as in `look`: what has been wiped meanwhile may have been read as something else
+            if entry.gone:  # as in `lookup`: what has been wiped meanwhile may have been read as something else
                 return None
         for entry in seen:
             entry.count()
@@ -171,14 +171,14 @@ class Cache:
         .. versionadded:: 1.4
         """
         with self._lock:
-            counts = {ref: tally.take() for ref, tally in self._tallies.items()}
-            self._tallies = {ref: tally for ref, tally in self._tallies.items() if ref in self._entries}
+            counts = {ref: counter.take() for ref, counter in self._counters.items()}
+            self._counters = {ref: counter for ref, counter in self._counters.items() if ref in self._entries}
         return {ref: reads for ref, reads in counts.items() if reads}
 
-    def begin(self, store: Store, terms: Terms) -> Flow[Moment]:
+    def take_snapshot(self, store: Store, terms: Terms) -> Flow[CacheSnapshot]:
         """Note the state before the store is read: what is read is kept if nothing changes from here on."""
         stamps = self._stamps
-        if (stamps is None or stamps.stamp is None) and (follow := _followed(store)) is not None:
+        if (stamps is None or stamps.stamp is None) and (follow := _get_stamps_function(store)) is not None:
             yield self._starting.acquire(terms.deadline)  # once, not once for each of the first readers
             try:
                 if self._stamps is stamps:
@@ -189,7 +189,7 @@ class Cache:
                 self._starting.release()
         stamps = self._stamps
         clears, number = self._clears, next(self._numbers)
-        return Moment(None if stamps is None else self._follow(stamps.stamp), clears, number)
+        return CacheSnapshot(None if stamps is None else self._invalidate_if_changed(stamps.stamp), clears, number)
 
     def clear(self) -> None:
         """Wipe every value; what is being read right now is not kept either."""
@@ -212,14 +212,14 @@ class Cache:
         if alarm is not None:
             alarm.cancel()  # else its thread would wait for as long as values are kept
 
-    def keep(self, ref: Ref, secret: Secret, moment: Moment) -> None:
+    def put(self, ref: Ref, secret: Secret, snapshot: CacheSnapshot) -> None:
         """Cache a value that was read after ``snapshot``, unless something has changed since.
 
         A reader must never see an older value after a newer one. The store's signal may still be in transit when the
         first reads see a change, and there is no telling which of several concurrent reads saw the newer state. So if a
         value cannot be cached, or differs from the cached one, only reads that start later may fill the cache.
         """
-        seconds = self._seconds if secret.expires is None else min(self._seconds, _left(secret.expires))
+        seconds = self._seconds if secret.expires is None else min(self._seconds, _seconds_until(secret.expires))
         with self._lock, secret.bytes as view:
             if len(view) > _ARENA_BYTES or seconds <= 0:  # reading an expired value warns each time
                 return
@@ -232,8 +232,8 @@ class Cache:
                 return
             if entry is not None:
                 self._drop(ref)
-            stale = moment.clears != self._clears or moment.stamp != self._stamp
-            if known or stale or moment.number < self._not_before.get(ref, 0):
+            stale = snapshot.clears != self._clears or snapshot.stamp != self._stamp
+            if known or stale or snapshot.number < self._not_before.get(ref, 0):
                 self._not_before[ref] = next(self._numbers)
                 return
             place = self._arena.put(view)
@@ -241,11 +241,11 @@ class Cache:
                 self._empty()
                 place = self._arena.put(view)
             assert place is not None
-            tally = self._tallies.setdefault(ref, _Tally())
-            self._entries[ref] = _Entry(place, self._arena.reader(place), now + seconds, tally)
-            self._set_alarm()
+            counter = self._counters.setdefault(ref, _ReadCounter())
+            self._entries[ref] = _Entry(place, self._arena.reader(place), now + seconds, counter)
+            self._schedule_expiry()
 
-    def _follow(self, stamp: Stamp | None) -> Stamp | None:
+    def _invalidate_if_changed(self, stamp: Stamp | None) -> Stamp | None:
         """Clear the cache if the stamp has changed. A missing stamp does not count as a change."""
         with self._lock:
             if stamp is not None and stamp != self._stamp:
@@ -257,7 +257,7 @@ class Cache:
         entries, self._entries = self._entries, {}
         self._not_before.clear()
         for entry in entries.values():
-            entry.gone = True  # before anything is zeroed: see `look`
+            entry.gone = True  # before anything is zeroed: see `lookup`
         if self._arena is not None:
             self._arena.clear()
 
@@ -267,18 +267,18 @@ class Cache:
         if self._arena is not None:
             self._arena.wipe(entry.place)
 
-    def _sweep(self) -> None:
+    def _drop_expired(self) -> None:
         """Wipe what is too old."""
         with self._lock:
             now = monotonic()
             for key in [key for key, entry in self._entries.items() if entry.until <= now]:
                 self._drop(key)
 
-    def _set_alarm(self) -> None:
+    def _schedule_expiry(self) -> None:
         """Have the oldest value wiped when its time is up, even without another read."""
         if self._alarm is None and self._entries:
             left = min(entry.until for entry in self._entries.values()) - monotonic()
-            self._alarm = threading.Timer(max(0.0, left), _wake, (weakref.ref(self),))
+            self._alarm = threading.Timer(max(0.0, left), _on_timer, (weakref.ref(self),))
             self._alarm.daemon = True
             try:
                 self._alarm.start()
@@ -286,38 +286,38 @@ class Cache:
                 self._alarm = None
                 self._empty()
 
-    def _ring(self) -> None:
-        self._sweep()
+    def _expire(self) -> None:
+        self._drop_expired()
         with self._lock:
             self._alarm = None
-            self._set_alarm()
+            self._schedule_expiry()
 
     def after_fork(self) -> None:
         """Begin anew: a forked child has no values, and no thread that follows the store."""
         if self._arena is not None:
             self._arena.disown()
-        self._begin()
+        self._reset()
 
 
-def _followed(store: Store) -> Callable[[Terms], Flow[Stamps | None]] | None:
+def _get_stamps_function(store: Store) -> Callable[[Terms], Flow[Stamps | None]] | None:
     """The function that returns the store's stamps; ``None`` if it has none."""
     if isinstance(store, Coherent):
         return store.stamps
     if hasattr(store, "pulse"):  # written for version 1.3
         from ..stores import earlier
 
-        return partial(earlier.stamps, cast("earlier.Coherent", store))
+        return partial(earlier.start_pulse_stamps, cast("earlier.Coherent", store))
     return None
 
 
-def _left(expires: datetime) -> float:
+def _seconds_until(expires: datetime) -> float:
     """Seconds until a value expires."""
     from datetime import UTC, datetime
 
     return (expires - datetime.now(UTC)).total_seconds()
 
 
-def _wake(reference: weakref.ref[Cache]) -> None:
+def _on_timer(reference: weakref.ref[Cache]) -> None:
     cache = reference()
     if cache is not None:
-        cache._ring()
+        cache._expire()

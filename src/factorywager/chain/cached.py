@@ -16,10 +16,10 @@ from ..model import Ref
 from ..model.operation import Operation, Verb
 from ..model.secret import is_protected
 from .cache import Cache
-from .links import Context, Onward
+from .links import CallNext, OperationContext
 
 
-class Cached:
+class CacheMiddleware:
     """Keeps what is read, and clears the cache around every write.
 
     Args:
@@ -36,37 +36,41 @@ class Cached:
         """Empty the cache."""
         self._cache.close()
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         if context.cached:
-            return onward()
-        return self._cleared(onward) if operation.verb.writes else self._kept(operation, context, onward)
+            return call_next()
+        return (
+            self._write_and_clear(call_next)
+            if operation.verb.writes
+            else self._read_and_cache(operation, context, call_next)
+        )
 
-    def _cleared(self, onward: Onward) -> Flow[Any]:
+    def _write_and_clear(self, call_next: CallNext) -> Flow[Any]:
         self._cache.clear()
         try:
-            return (yield from onward())
+            return (yield from call_next())
         finally:
             self._cache.clear()  # whatever came of it
 
-    def _kept(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def _read_and_cache(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         store = yield from context.choose()
-        moment = yield from self._cache.begin(store, context.terms)
-        found = yield from onward()
+        snapshot = yield from self._cache.take_snapshot(store, context.terms)
+        found = yield from call_next()
         service = operation.service
         if found is not None and service is not None:
             several = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
             for name, value in several.items():
                 if not is_protected(value):  # the shortcut would return its stored form
-                    self._cache.keep(Ref(service, name), value, moment)
+                    self._cache.put(Ref(service, name), value, snapshot)
         return found
 
 
-Give: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
+WrapCachedValue: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
 """Returns the facade's result for a value at hand: called with the service, the names and the value, or the values."""
 
 
-def shortcut(
-    slow: Callable[..., Any], cache: Cache, bound: str | None, missing: object, give: Give | None
+def make_cached_get(
+    slow: Callable[..., Any], cache: Cache, bound: str | None, missing: object, wrap: WrapCachedValue | None
 ) -> Callable[..., Any]:
     """Wrap ``get`` with a cache lookup.
 
@@ -74,9 +78,9 @@ def shortcut(
         slow: the verb itself.
         bound: the facade's own service.
         missing: stands for an argument that was not given.
-        give: ``None`` if the facade returns the value as it is, which is the fastest.
+        wrap: ``None`` if the facade returns the value as it is, which is the fastest.
     """
-    look = cache.look
+    look = cache.lookup
 
     @wraps(slow)
     def get(service: Any = missing, name: Any = missing) -> Any:
@@ -86,7 +90,7 @@ def shortcut(
             value = None
         return slow(service, name) if value is None else value
 
-    if give is None:
+    if wrap is None:
         return get
 
     @wraps(slow)
@@ -96,14 +100,16 @@ def shortcut(
             value = look(key)
         except TypeError:
             value = None
-        return slow(service, name) if value is None else give(str(key[0]), (key[1],), value)
+        return slow(service, name) if value is None else wrap(str(key[0]), (key[1],), value)
 
     return get_and_give
 
 
-def shortcut_many(slow: Callable[..., Any], cache: Cache, bound: str | None, give: Give | None) -> Callable[..., Any]:
+def make_cached_get_many(
+    slow: Callable[..., Any], cache: Cache, bound: str | None, wrap: WrapCachedValue | None
+) -> Callable[..., Any]:
     """Wrap ``get_many`` with a cache lookup that must find all names. See `make_cached_get`."""
-    look_all = cache.look_all
+    look_all = cache.lookup_all
 
     @wraps(slow)
     def get_many(service: Any = None, names: Any = None) -> Any:
@@ -114,7 +120,7 @@ def shortcut_many(slow: Callable[..., Any], cache: Cache, bound: str | None, giv
             except TypeError:  # what is not a key is not a name either, and `slow` raises that
                 found = None
             if found is not None:
-                return found if give is None else give(str(owner), tuple(names), found)
+                return found if wrap is None else wrap(str(owner), tuple(names), found)
         return slow(service, names)
 
     return get_many

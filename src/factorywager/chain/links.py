@@ -30,7 +30,7 @@ from ..flow import Deadline, Flow
 from ..model.operation import Operation, Verb
 from ..model.ref import Ref, is_reserved
 from ..model.secret import Secret, find_protected, is_protected
-from ..stores.choice import Choice
+from ..stores.choice import StoreChoice
 from ..stores.store import Store, Terms
 
 if TYPE_CHECKING:
@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-Onward: TypeAlias = Callable[[], Flow[Any]]
+CallNext: TypeAlias = Callable[[], Flow[Any]]
 """Makes the flow of the rest of the chain; to be called once."""
 
-Act: TypeAlias = Callable[..., Flow[T]]
+StoreAction: TypeAlias = Callable[..., Flow[T]]
 """The action on the store at the end of the chain: called with the store, the terms and the verb's own arguments."""
 
 
@@ -74,7 +74,7 @@ class Unlocker:
             self.finders.append(find)
 
 
-class Context:
+class OperationContext:
     """The state that all middleware shares during one operation.
 
     Attributes:
@@ -90,7 +90,7 @@ class Context:
 
     def __init__(
         self,
-        choice: Choice,
+        choice: StoreChoice,
         timeout: float | None,
         interactive: bool,
         cached: bool,
@@ -102,11 +102,11 @@ class Context:
         self.cached = cached
         self.for_text = for_text
         self.unlocker = unlocker
-        self.view: Callable[[Store], Store] = _itself
+        self.view: Callable[[Store], Store] = _identity
 
     @property
     def store(self) -> str:
-        """The store's name; see `Choice.find_name`."""
+        """The store's name; see `StoreChoice.find_name`."""
         return self.choice.find_name(self.terms)
 
     def choose(self) -> Flow[Store]:
@@ -114,11 +114,11 @@ class Context:
         return self.choice.choose(self.terms)
 
 
-def _itself(store: Store) -> Store:
+def _identity(store: Store) -> Store:
     return store
 
 
-class Link(Protocol):
+class Middleware(Protocol):
     """A middleware: called with an operation, it returns a flow that wraps ``call_next()``.
 
     It sees what the store returned, including values, and must not keep or change them.
@@ -135,58 +135,64 @@ class Link(Protocol):
     @property
     def every_read(self) -> bool: ...
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]: ...
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]: ...
 
 
-class Links:
+class MiddlewareStack:
     """An ordered list of middleware, outermost first."""
 
-    def __init__(self, links: Sequence[Link]) -> None:
+    def __init__(self, links: Sequence[Middleware]) -> None:
         self._links = links
-        self._inwards: dict[Verb, tuple[Link, ...]] = {}
-        self.every_read = any(link.every_read for link in links)
+        self._by_verb: dict[Verb, tuple[Middleware, ...]] = {}
+        self.every_read = any(middleware.every_read for middleware in links)
 
-    def replacing(self, old: Link, new: Link) -> Links:
+    def replacing(self, old: Middleware, new: Middleware) -> MiddlewareStack:
         """Return a copy with one middleware replaced."""
-        return Links([new if link is old else link for link in self._links])
+        return MiddlewareStack([new if middleware is old else middleware for middleware in self._links])
 
     def close(self) -> None:
         """Close what the middleware has opened. The next operation opens it again."""
-        for link in self._links:
-            if hasattr(link, "close"):
-                link.close()
+        for middleware in self._links:
+            if hasattr(middleware, "close"):
+                middleware.close()
 
-    def flow(self, operation: Operation, context: Context, act: Act[T], args: tuple[Any, ...]) -> Flow[T]:
+    def flow(
+        self, operation: Operation, context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]
+    ) -> Flow[T]:
         """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
-        links = self._inwards.get(operation.verb)
+        links = self._by_verb.get(operation.verb)
         if links is None:
-            links = self._hearing(operation.verb)
+            links = self._select_for_verb(operation.verb)
         if not links:
-            return _ask(context, act, args)
-        onward: Onward = partial(_ask, context, act, args)
-        for link in links:
-            onward = partial(link, operation, context, onward)
-        return onward()
+            return _call_store(context, act, args)
+        call_next: CallNext = partial(_call_store, context, act, args)
+        for middleware in links:
+            call_next = partial(middleware, operation, context, call_next)
+        return call_next()
 
-    def _hearing(self, verb: Verb) -> tuple[Link, ...]:
+    def _select_for_verb(self, verb: Verb) -> tuple[Middleware, ...]:
         """Select and cache the middleware that handles ``verb``, innermost first."""
-        links = tuple(link for link in reversed(self._links) if link.verbs is None or verb in link.verbs)
-        self._inwards[verb] = links
+        links = tuple(
+            middleware for middleware in reversed(self._links) if middleware.verbs is None or verb in middleware.verbs
+        )
+        self._by_verb[verb] = links
         return links
 
 
-def _ask(context: Context, act: Act[T], args: tuple[Any, ...]) -> Flow[T]:
+def _call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     """Call the store, at the end of the stack."""
     store = context.choice.chosen
-    return _choose_and_ask(context, act, args) if store is None else act(context.view(store), context.terms, *args)
+    return (
+        _choose_and_call_store(context, act, args) if store is None else act(context.view(store), context.terms, *args)
+    )
 
 
-def _choose_and_ask(context: Context, act: Act[T], args: tuple[Any, ...]) -> Flow[T]:
+def _choose_and_call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     store = yield from context.choose()
     return (yield from act(context.view(store), context.terms, *args))
 
 
-class Reserved:
+class ReservedServiceMiddleware:
     """Rejects writes to reserved services, and hides them when all services are listed.
 
     A caller that is ``internal`` writes and sees them.  Reading one does not happen by accident, and is allowed.
@@ -195,12 +201,12 @@ class Reserved:
     verbs = frozenset({Verb.LIST, Verb.LIST_FOREIGN, *(verb for verb in Verb.ALL if verb.writes)})
     every_read = False
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         verb, service, _, caller = operation
         if caller.internal:
-            return onward()
+            return call_next()
         if service is None:
-            return onward() if verb.writes else _shown(onward)
+            return call_next() if verb.writes else _hide_reserved(call_next)
         if verb.writes and is_reserved(service):
             raise ArgumentValueError(
                 "this service is reserved for FactoryWager's internal use",
@@ -208,21 +214,21 @@ class Reserved:
                 store=context.store,
                 service=service,
             )
-        return onward()
+        return call_next()
 
 
-def _shown(onward: Onward) -> Flow[Any]:
-    return [info for info in (yield from onward()) if not is_reserved(info.service)]
+def _hide_reserved(call_next: CallNext) -> Flow[Any]:
+    return [info for info in (yield from call_next()) if not is_reserved(info.service)]
 
 
-class Protected:
+class ProtectionMiddleware:
     """Decrypts protected values, or raises `LockedError`. The verbs that write encrypt: ``verbs/protecting.py``."""
 
     verbs = frozenset({Verb.GET, Verb.GET_MANY, Verb.GET_OR_CREATE, Verb.GET_VERSION, Verb.GET_FOREIGN})
     every_read = False
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
-        found = yield from onward()
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        found = yield from call_next()
         unlocker, service = context.unlocker, operation.service
         if unlocker is None or service is None or context.cached:
             return found
@@ -253,8 +259,8 @@ class ChangeLog:
     def __init__(self) -> None:
         self.entries: dict[tuple[str, Ref], bool] = {}
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
-        result = yield from onward()
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        result = yield from call_next()
         verb, service, names, _ = operation
         if service is not None and not is_reserved(service):
             self.entries |= {(context.store, Ref(service, name)): verb in self._DELETIONS for name in names}
@@ -274,14 +280,14 @@ class NewProjects:
     def __init__(self, is_project: Callable[[str], bool]) -> None:
         self._is_project = is_project
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         store, service = (yield from context.choose()), operation.service
         if hasattr(store, "claim_service") and service is not None and not operation.caller.rehearsing:
             yield from store.claim_service(service, self._is_project, context.terms)
-        return (yield from onward())
+        return (yield from call_next())
 
 
-class Guarded:
+class GuardedMiddleware:
     """Wraps custom middleware, so that it cannot change the outcome once the store has responded.
 
     An exception before ``call_next`` rejects the operation. After that, an exception becomes a warning and the return
@@ -289,17 +295,17 @@ class Guarded:
     calling ``call_next`` is a bug in the middleware, and raises `RuntimeError`.
     """
 
-    def __init__(self, link: Link) -> None:
-        self._link = link
-        self.verbs = link.verbs
-        self.every_read = link.every_read
+    def __init__(self, middleware: Middleware) -> None:
+        self._link = middleware
+        self.verbs = middleware.verbs
+        self.every_read = middleware.every_read
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         outcome: list[Callable[[], Any]] = []
 
-        def heard() -> Flow[Any]:
+        def call_and_capture() -> Flow[Any]:
             try:
-                result = yield from onward()
+                result = yield from call_next()
             except BaseException as error:
                 outcome.append(partial(_raise, error))
                 raise
@@ -307,12 +313,12 @@ class Guarded:
             return result
 
         try:
-            yield from self._link(operation, context, heard)
+            yield from self._link(operation, context, call_and_capture)
         except Exception as error:
             if not outcome:
                 raise
-            if not _is(error, outcome[-1]):
-                report(f"{_name(self._link)} failed after the {operation}", error)
+            if not _is_store_error(error, outcome[-1]):
+                warn_observer_failure(f"{_name(self._link)} failed after the {operation}", error)
         if not outcome:
             raise RuntimeError(f"{_name(self._link)} returned without forwarding the {operation}")
         return outcome.pop()()
@@ -322,16 +328,16 @@ def _raise(error: BaseException) -> Any:
     raise error
 
 
-def _is(error: BaseException, outcome: Callable[[], Any]) -> bool:
+def _is_store_error(error: BaseException, outcome: Callable[[], Any]) -> bool:
     """Whether ``error`` is the store's own error, which the middleware let through."""
     return isinstance(outcome, partial) and outcome.args[0] is error
 
 
-def _name(link: object) -> str:
-    return getattr(link, "__qualname__", type(link).__qualname__)
+def _name(middleware: object) -> str:
+    return getattr(middleware, "__qualname__", type(middleware).__qualname__)
 
 
-def report(what: str, error: Exception) -> None:
+def warn_observer_failure(what: str, error: Exception) -> None:
     """Warn of a failure that came after the store's answer.  Never raises, also where warnings are made errors.
 
     The text of a foreign exception is left out: it could hold a value.

@@ -11,8 +11,8 @@ from ..errors import CorruptError, FactoryWagerError
 from ..flow import Flow
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
-from ..model.operation import NOBODY, Caller, Operation, Verb
-from .links import Context, Onward, report
+from ..model.operation import ANONYMOUS_CALLER, Caller, Operation, Verb
+from .links import CallNext, OperationContext, warn_observer_failure
 
 
 class Outcome(StrEnum):
@@ -70,7 +70,7 @@ class Event(_Fields):
         outcome: str,
         seconds: float,
         names: tuple[str, ...] = (),
-        caller: Caller = NOBODY,
+        caller: Caller = ANONYMOUS_CALLER,
     ) -> Event:
         event = super().__new__(cls, operation, store, service, name, outcome, seconds)
         event.names = names
@@ -101,7 +101,7 @@ Observer: TypeAlias = Callable[[Event], object]
 `ObserverWarning`, and does not change the operation's result."""
 
 
-class Observed:
+class ObserverMiddleware:
     """The outermost middleware: reports to observers what the caller gets, including errors and rejections."""
 
     verbs: frozenset[Verb] | None = None
@@ -110,16 +110,16 @@ class Observed:
     def __init__(self, observers: Collection[Observer]) -> None:
         self._observers = observers
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         began = time.perf_counter()
         outcome: str = Outcome.CANCELED
         names = operation.names
         try:
-            result = yield from onward()
-            outcome = outcome_of(operation, context, result)
-            names = names_of(operation, result)
+            result = yield from call_next()
+            outcome = get_outcome(operation, context, result)
+            names = get_affected_names(operation, result)
             if context.for_text:
-                outcome, names = _of_text(operation, result, outcome, names)
+                outcome, names = _adjust_for_text(operation, result, outcome, names)
             return result
         except FactoryWagerError as error:
             outcome = error.code
@@ -135,15 +135,17 @@ class Observed:
                 try:
                     observer(event)
                 except Exception as error:  # noqa: BLE001 - an observer cannot fail an operation
-                    report(f"an observer failed during the {operation}", error)
+                    warn_observer_failure(f"an observer failed during the {operation}", error)
 
 
-def names_of(operation: Operation, result: Any) -> tuple[str, ...]:
+def get_affected_names(operation: Operation, result: Any) -> tuple[str, ...]:
     """The entries that an operation names, or has read."""
     return operation.names or (tuple(result) if operation.verb is Verb.GET_MANY else ())
 
 
-def _of_text(operation: Operation, result: Any, outcome: str, names: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
+def _adjust_for_text(
+    operation: Operation, result: Any, outcome: str, names: tuple[str, ...]
+) -> tuple[str, tuple[str, ...]]:
     """Outcome and names for a caller who gets no value that is not text."""
     from ..model.utf8 import is_text
 
@@ -154,7 +156,7 @@ def _of_text(operation: Operation, result: Any, outcome: str, names: tuple[str, 
     return outcome, names
 
 
-def outcome_of(operation: Operation, context: Context, result: object) -> Outcome:
+def get_outcome(operation: Operation, context: OperationContext, result: object) -> Outcome:
     """The outcome of an operation that returned ``result``."""
     if context.cached:
         return Outcome.CACHED

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..protection.prompts import Person, describe_request
+from ..protection.prompts import UserPrompter, describe_request
 from ..transports.age_plugin import AgePlugin
 
 if TYPE_CHECKING:
@@ -19,8 +19,8 @@ def connect_plugin(session: Session, key: PluginRecipient | PluginIdentity, want
     Args:
         wanted: completes the sentence "`fw get` in ~/shop wants …".
     """
-    person = Person(describe_request([wanted], ["fw", session.command]), allowed=session.interactive)
-    return AgePlugin(key, person, pins=session.once(_Pins).by_question)
+    person = UserPrompter(describe_request([wanted], ["fw", session.command]), allowed=session.interactive)
+    return AgePlugin(key, person, pins=session.get_cached(_Pins).by_question)
 
 
 class _Pins:

@@ -16,11 +16,11 @@ from ..model import Info
 from ..stores.registry import PROVIDERS
 from .options import CommonOptions
 from .output import Output
-from .parser import Completer, fill
-from .registry import FAMILIES, GROUPS, NAMES, load
+from .parser import Completer, add_options
+from .registry import FAMILIES, GROUPS, NAMES, load_command
 from .session import Session
 
-_SECONDS = 2.0
+_TIMEOUT = 2.0
 
 
 def complete() -> None:
@@ -31,20 +31,20 @@ def complete() -> None:
     if request := os.environ.get("_ARGCOMPLETE_WORDS"):
         from .powershell_completion import answer_request
 
-        sys.stdout.write(answer_request(full_parser(), request))
+        sys.stdout.write(answer_request(build_full_parser(), request))
         sys.stdout.flush()
         os._exit(0)
-    argcomplete.autocomplete(full_parser(), always_complete_options=False)  # options only after a `-`
+    argcomplete.autocomplete(build_full_parser(), always_complete_options=False)  # options only after a `-`
 
 
-def full_parser() -> ArgumentParser:
+def build_full_parser() -> ArgumentParser:
     """The parser of all commands at once: slow to build, and used for completion only."""
     root = ArgumentParser(prog="factorywager", add_help=False)
-    fill(root, CommonOptions, _COMPLETERS)
+    add_options(root, CommonOptions, _COMPLETERS)
     commands = root.add_subparsers(metavar="COMMAND")
     explained = commands.add_parser("help", help="show help for a command", add_help=False)
     explained.add_argument("--all", action="store_true", help="list all commands")
-    explained.add_argument("command", nargs="*").completer = _command_words  # type: ignore[attr-defined]
+    explained.add_argument("command", nargs="*").completer = _complete_commands  # type: ignore[attr-defined]
     families = {
         family: commands.add_parser(family, help=summary).add_subparsers(metavar="COMMAND")
         for family, summary in FAMILIES.items()
@@ -53,33 +53,39 @@ def full_parser() -> ArgumentParser:
         for name, summary in group.items():
             family, _, last = name.rpartition(" ")
             below = families[family] if family else commands
-            fill(
+            add_options(
                 below.add_parser(last, help=summary, add_help=False),
-                load(name).Options,
-                _COMPLETERS | _OTHERWISE.get(name, {}),
+                load_command(name).Options,
+                _COMPLETERS | _COMPLETER_OVERRIDES.get(name, {}),
             )
     return root
 
 
-def entry_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
+def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
     """The names in the service that the line so far selects; in a project, its own and those that all share."""
-    names = dict.fromkeys(info.name for info in _listed(parsed_args))
-    return [name for name in names if _offered(name, prefix) and (_options_ended() or not name.startswith("-"))]
+    names = dict.fromkeys(info.name for info in _list_secrets(parsed_args))
+    return [name for name in names if _can_offer(name, prefix) and (_options_ended() or not name.startswith("-"))]
 
 
-def services(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
+def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
     """The services in the store that the line so far selects."""
-    found = dict.fromkeys(info.service for info in _listed(parsed_args, everywhere=True))
-    return [service for service in found if _offered(service, prefix)]
+    found = dict.fromkeys(info.service for info in _list_secrets(parsed_args, everywhere=True))
+    return [service for service in found if _can_offer(service, prefix)]
 
 
-def _listed(parsed_args: Namespace, *, everywhere: bool = False) -> list[Info]:
+def _list_secrets(parsed_args: Namespace, *, everywhere: bool = False) -> list[Info]:
     given: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
-    session = Session("completion", CommonOptions(**given, timeout=_SECONDS, no_input=True), output)
+    session = Session("completion", CommonOptions(**given, timeout=_TIMEOUT, no_input=True), output)
     try:
-        wanted = (None,) if everywhere else session.own if session.shared is None else (*session.own, session.shared)
+        wanted = (
+            (None,)
+            if everywhere
+            else session.services
+            if session.shared_service is None
+            else (*session.services, session.shared_service)
+        )
         return [info for service in wanted for info in session.run(session.operations.list(service))]
     except FactoryWagerError:
         return []  # a locked store offers no names, and TAB is not the moment for an error
@@ -92,58 +98,58 @@ def _options_ended() -> bool:
     return "--" in os.environ.get("COMP_LINE", "").split()
 
 
-def _offered(text: str, prefix: str) -> bool:
+def _can_offer(text: str, prefix: str) -> bool:
     # argcomplete quotes neither the home directory of `~` nor the comment of `#` nor zsh's `=command`
     return text.startswith(prefix) and text.isprintable() and not text.startswith(("~", "#", "="))
 
 
-def _command_words(parsed_args: Namespace, **_: object) -> list[str]:
+def _complete_commands(parsed_args: Namespace, **_: object) -> list[str]:
     before = getattr(parsed_args, "command", None) or []
     return [words[len(before)] for name in NAMES if (words := name.split())[: len(before)] == before != words]
 
 
-def _formats(**_: object) -> list[str]:
+def _complete_formats(**_: object) -> list[str]:
     from ..formats.registry import NAMES as FORMATS
 
     return list(FORMATS)
 
 
-def _places(**_: object) -> list[str]:
+def _complete_places(**_: object) -> list[str]:
     from ..scan.scan import PLACES
 
     return ["all", "none", *PLACES]
 
 
-def _drivers(**_: object) -> list[str]:
+def _complete_drivers(**_: object) -> list[str]:
     from ..rotation.drivers import names
 
     return list(names())
 
 
-def _of(*values: str) -> Completer:
+def _complete_from(*values: str) -> Completer:
     return lambda **_: list(values)
 
 
-def _stores(**_: object) -> list[str]:
+def _complete_stores(**_: object) -> list[str]:
     return list(PROVIDERS.names())
 
 
-def _nothing(**_: object) -> list[str]:
+def _complete_nothing(**_: object) -> list[str]:
     return []  # otherwise file names would be offered as secrets
 
 
 _COMPLETERS: Final[dict[str, Completer]] = {
-    **dict.fromkeys(("name", "names", "pattern", "only", "excepted"), entry_names),
-    **dict.fromkeys(("service", "to_service"), services),
-    **dict.fromkeys(("store", "to_store"), _stores),
-    "places": _places,
-    "format": _formats,
-    "driver": _drivers,
-    "span": _of("15m", "1h", "8h", "1d", "7d"),
-    "expires": _of("30d", "90d", "180d", "52w"),
-    "symbols": _of("all", "none"),
-    "since": _of("1h", "1d", "7d", "4w"),
-    "writers": _of("python-keyring", "keytar", "go-keyring", "keyring-rs"),
+    **dict.fromkeys(("name", "names", "pattern", "only", "excepted"), complete_names),
+    **dict.fromkeys(("service", "to_service"), complete_services),
+    **dict.fromkeys(("store", "to_store"), _complete_stores),
+    "places": _complete_places,
+    "format": _complete_formats,
+    "driver": _complete_drivers,
+    "span": _complete_from("15m", "1h", "8h", "1d", "7d"),
+    "expires": _complete_from("30d", "90d", "180d", "52w"),
+    "symbols": _complete_from("all", "none"),
+    "since": _complete_from("1h", "1d", "7d", "4w"),
+    "writers": _complete_from("python-keyring", "keytar", "go-keyring", "keyring-rs"),
     **dict.fromkeys(
         (
             "target",
@@ -160,9 +166,9 @@ _COMPLETERS: Final[dict[str, Completer]] = {
             "version",
             "timeout",
         ),
-        _nothing,
+        _complete_nothing,
     ),
 }
 
 # where an option of that name has other values
-_OTHERWISE: Final[dict[str, dict[str, Completer]]] = {"migrate": {"only": _nothing}}
+_COMPLETER_OVERRIDES: Final[dict[str, dict[str, Completer]]] = {"migrate": {"only": _complete_nothing}}

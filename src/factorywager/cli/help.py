@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import ArgumentValueError
-from .mistyped import unknown_command
-from .output import name_program, say, write
+from .mistyped import make_unknown_command_error
+from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
-from .registry import FAMILIES, FORMER, GROUPS, HIDDEN, NAMES, CommandModule, load
-from .terminal.width import columns, wrapped
+from .registry import DEPRECATED_COMMANDS, FAMILIES, GROUPS, HIDDEN, NAMES, CommandModule, load_command
+from .terminal.width import terminal_width, wrap_lines
 
 _COLUMNS: Final = "   "  # separates two columns in a command's docstring
 
@@ -22,12 +22,12 @@ FactoryWager (fw) keeps your development secrets in the system keyring or an enc
 _RUN: Final = {"run -- npm start": "run your app with its secrets"}
 
 # The two commands of a folder, by its contents.
-_FIRST: Final = {
+_FIRST_STEPS: Final = {
     "a project": {"setup": "enter the secrets that are missing"} | _RUN,
     "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
-_DAILY: Final = {
+_COMMON_COMMANDS: Final = {
     "set, get, list": "store, print and list secrets",
     "ui": "browse and manage secrets in a terminal UI",
     "status": "show the secrets that need attention",
@@ -41,107 +41,124 @@ _MORE: Final = "Run `fw help --all` for all commands, or `fw help COMMAND` for d
 
 _USAGE: Final = "usage: fw COMMAND [OPTIONS]\n"
 
-_END: Final = """\
+_FOOTER: Final = """\
 Common options: --service, --store, --json, --timeout, --no-input, --color and --quiet. Run `fw help COMMAND` for
 details on a command. To enter a secret, pipe it in or type it at the prompt.
 """
 
 
-def answer(line: CommandLine) -> int:
+def handle_non_command(line: CommandLine) -> int:
     """Handle ``--help``, ``--version`` and ``help``. Any other line without a command is an error."""
     if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in FAMILIES):
         return _help([line.command] if line.command else [], line.arguments)
     if line.arguments[:1] in (["--version"], ["-V"]) and not line.command:
-        from .commands.version import text
+        from .commands.version import format_version
 
-        write(text().encode() + b"\n")
+        write(format_version().encode() + b"\n")
         return 0
     if line.command == "help":
         return _help([word for word in line.arguments if not word.startswith("-")], line.arguments)
     if not line.arguments and (not line.command or line.command in FAMILIES):
-        say(name_program(family(line.command) if line.command else screen()), end="")
+        write_stderr(adapt_program_name(format_family(line.command) if line.command else format_overview()), end="")
         return ArgumentValueError.exit_status
     if not line.command:
         raise ArgumentValueError("missing command", hint="run `fw help --all` to list the commands")
-    raise unknown_command(line.command)
+    raise make_unknown_command_error(line.command)
 
 
 def _help(words: Sequence[str], options: Sequence[str]) -> int:
     """Serve ``factorywager help [--all] [COMMAND]``."""
     name = " ".join(words)
-    if name in NAMES or name in FORMER:
-        return explain(f"fw {name}", load(name))
+    if name in NAMES or name in DEPRECATED_COMMANDS:
+        return print_command_help(f"fw {name}", load_command(name))
     if name and name not in FAMILIES:
-        raise unknown_command(name, explained=True)
-    write(name_program(family(name) if name else everything() if "--all" in options else screen()).encode())
+        raise make_unknown_command_error(name, in_help=True)
+    write(
+        adapt_program_name(
+            format_family(name) if name else format_all_commands() if "--all" in options else format_overview()
+        ).encode()
+    )
     return 0
 
 
-def screen() -> str:
+def format_overview() -> str:
     """Return the short help for newcomers, which fits a terminal of 80 columns and 24 lines."""
-    from ..project.location import here, may_have_project
+    from ..project.location import get_current_directory, may_have_project
 
-    title, first = "Get started, in a project with a .env file", _FIRST["a .env file"]
-    if may_have_project(here()):
-        title, first = "In this project", _FIRST["a project"]
+    title, first = "Get started, in a project with a .env file", _FIRST_STEPS["a .env file"]
+    if may_have_project(get_current_directory()):
+        title, first = "In this project", _FIRST_STEPS["a project"]
     elif os.path.lexists(".env"):
         title = "Get started with the .env file in this directory"
     commands = {f"fw {words}": summary for words, summary in first.items()}
-    return "\n".join([reflowed(_ABOUT), _group(title, commands), _group("Common commands", _DAILY), reflowed(_MORE)])
+    return "\n".join(
+        [
+            reflow(_ABOUT),
+            _format_group(title, commands),
+            _format_group("Common commands", _COMMON_COMMANDS),
+            reflow(_MORE),
+        ]
+    )
 
 
-def everything() -> str:
+def format_all_commands() -> str:
     """All commands with their summaries; a family has one line."""
     groups = {
         title: {name: summary for name, summary in commands.items() if " " not in name and name not in HIDDEN}
         for title, commands in GROUPS.items()
     }
-    parts = [_group(title, commands) for title, commands in groups.items() if commands]
-    parts.insert(-1, _group("Command groups (see `fw help GROUP`)", FAMILIES))
-    return "\n".join([_USAGE, *parts, reflowed(_END)])
+    parts = [_format_group(title, commands) for title, commands in groups.items() if commands]
+    parts.insert(-1, _format_group("Command groups (see `fw help GROUP`)", FAMILIES))
+    return "\n".join([_USAGE, *parts, reflow(_FOOTER)])
 
 
-def family(first: str) -> str:
+def format_family(first: str) -> str:
     """The commands whose name begins with this word."""
     commands = {name: summary for group in GROUPS.values() for name, summary in group.items()}
     members = {name: summary for name, summary in commands.items() if name.startswith(f"{first} ")}
-    usage = "\n".join(wrapped(f"usage: fw {first} COMMAND [OPTIONS]", columns(), 8))
-    return "\n".join([f"{usage}\n", _group(FAMILIES[first][0].upper() + FAMILIES[first][1:], members), reflowed(_END)])
+    usage = "\n".join(wrap_lines(f"usage: fw {first} COMMAND [OPTIONS]", terminal_width(), 8))
+    return "\n".join(
+        [f"{usage}\n", _format_group(FAMILIES[first][0].upper() + FAMILIES[first][1:], members), reflow(_FOOTER)]
+    )
 
 
-def _group(title: str, rows: Mapping[str, str]) -> str:
+def _format_group(title: str, rows: Mapping[str, str]) -> str:
     """Rows in two columns below their title, or each summary below its name if the terminal is too narrow."""
     left = max(15, *map(len, rows))
-    beside = left + max(map(len, rows.values())) < columns() - 4 or left < columns() // 2 - 4
-    lines = wrapped(f"{title}:", columns(), 2)
+    beside = left + max(map(len, rows.values())) < terminal_width() - 4 or left < terminal_width() // 2 - 4
+    lines = wrap_lines(f"{title}:", terminal_width(), 2)
     for name, summary in rows.items():
         if beside:
-            lines += wrapped(f"  {name:<{left}}  {summary}", columns(), left + 4)
+            lines += wrap_lines(f"  {name:<{left}}  {summary}", terminal_width(), left + 4)
         else:
-            lines += wrapped(f"  {name}", columns(), 4) + wrapped(f"    {summary}", columns(), 4)
+            lines += wrap_lines(f"  {name}", terminal_width(), 4) + wrap_lines(f"    {summary}", terminal_width(), 4)
     return "\n".join(lines) + "\n"
 
 
-def reflowed(text: str) -> str:
+def reflow(text: str) -> str:
     """Paragraphs as wide as the terminal; a line in two columns stays one, and goes on below its second column."""
-    return "\n\n".join(_paragraph(part) for part in text.strip().split("\n\n")) + "\n"
+    return "\n\n".join(_reflow_paragraph(part) for part in text.strip().split("\n\n")) + "\n"
 
 
-def _paragraph(text: str) -> str:
+def _reflow_paragraph(text: str) -> str:
     if _COLUMNS not in text:
-        return "\n".join(wrapped(text.replace("\n", " "), columns()))
+        return "\n".join(wrap_lines(text.replace("\n", " "), terminal_width()))
     lines: list[str] = []
     for line in text.splitlines():
         right = line.partition(_COLUMNS)[2].lstrip()
         second = len(line) - len(right)
-        lines += wrapped(line, columns(), second if second < columns() // 2 else 4)
+        lines += wrap_lines(line, terminal_width(), second if second < terminal_width() // 2 else 4)
     return "\n".join(lines)
 
 
-def explain(program: str, command: CommandModule) -> int:
+def print_command_help(program: str, command: CommandModule) -> int:
     """Print the help of one command."""
-    from .parser import parser
+    from .parser import build_parser
 
-    description = reflowed(name_program(command.__doc__ or ""))
-    write(name_program(parser(name_program(program), command.Options, description).format_help()).encode())
+    description = reflow(adapt_program_name(command.__doc__ or ""))
+    write(
+        adapt_program_name(
+            build_parser(adapt_program_name(program), command.Options, description).format_help()
+        ).encode()
+    )
     return 0

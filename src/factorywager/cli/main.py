@@ -18,14 +18,16 @@ if TYPE_CHECKING:
     from .output import Output
     from .session import Session
 
-    Run: TypeAlias = Callable[[Sequence[str], Output, bool], int]  # arguments; whether the process ends with them
+    CommandRunner: TypeAlias = Callable[
+        [Sequence[str], Output, bool], int
+    ]  # arguments; whether the process ends with them
 
-BUG: Final = 70  # sysexits(3): EX_SOFTWARE
-STOPPED: Final = 130  # 128 + SIGINT, as a shell reports it
-OUTPUT_CLOSED: Final = 141  # 128 + SIGPIPE
+EXIT_BUG: Final = 70  # sysexits(3): EX_SOFTWARE
+EXIT_INTERRUPTED: Final = 130  # 128 + SIGINT, as a shell reports it
+EXIT_OUTPUT_CLOSED: Final = 141  # 128 + SIGPIPE
 
 
-def program(*words: str, run: Run | None = None) -> NoReturn:
+def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
     """The console script: run `main`, and end the process.
 
     Args:
@@ -39,15 +41,15 @@ def program(*words: str, run: Run | None = None) -> NoReturn:
 
     gc.set_threshold(50_000)
     if sys.platform == "linux":
-        from ..transports.libc import leave_no_dump
+        from ..transports.libc import disable_core_dumps
 
-        leave_no_dump()
+        disable_core_dumps()
     elif sys.platform == "win32" and sys.stderr is not None and not sys.stderr.isatty():
         # UTF-8 like stdout, instead of the ANSI code page
         sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")  # type: ignore[union-attr]
     _fill_standard_descriptors()
     os._exit(
-        _exit_status([*words, *sys.argv[1:]], alone=True, run=run or run_line)
+        _run_and_report([*words, *sys.argv[1:]], alone=True, run=run or run_line)
     )  # nothing of ours is buffered: see `output`
 
 
@@ -63,91 +65,93 @@ def _fill_standard_descriptors() -> None:
         try:
             os.fstat(number)
         except OSError:
-            from ..transports.files.descriptor import fill_standard
+            from ..transports.files.descriptor import fill_standard_descriptor
 
-            fill_standard(number)
+            fill_standard_descriptor(number)
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one command line and return its exit status; never raises, never exits."""
-    return _exit_status(sys.argv[1:] if argv is None else argv, alone=False, run=run_line)
+    return _run_and_report(sys.argv[1:] if argv is None else argv, alone=False, run=run_line)
 
 
-def _exit_status(argv: Sequence[str], *, alone: bool, run: Run) -> int:
+def _run_and_report(argv: Sequence[str], *, alone: bool, run: CommandRunner) -> int:
     """Run one command line; ``alone``: the process ends with it."""
     from ..errors import FactoryWagerError, NotFoundError
-    from .output import Output, OutputClosed, use_colours
+    from .output import Output, OutputClosed, set_color_mode
 
     output = Output()
-    use_colours("auto")
+    set_color_mode("auto")
     try:
         return run(argv, output, alone)
     except KeyboardInterrupt:
-        return STOPPED
+        return EXIT_INTERRUPTED
     except OutputClosed:
-        return OUTPUT_CLOSED
+        return EXIT_OUTPUT_CLOSED
     except FactoryWagerError as error:
         output.error(error)
         return error.exit_status
     except Exception as error:  # noqa: BLE001 - a bug is reported like an error, without a traceback's values
-        if isinstance(error, FileNotFoundError) and _is_nowhere():
+        if isinstance(error, FileNotFoundError) and _is_cwd_deleted():
             output.failure("the current directory no longer exists", "change to another directory")
             return NotFoundError.exit_status
         _report_bug(error, output)
-        return BUG
+        return EXIT_BUG
 
 
-def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[..., Session] | None = None) -> int:
+def run_line(
+    argv: Sequence[str], output: Output, alone: bool, make_session: Callable[..., Session] | None = None
+) -> int:
     """Run one command line, and return its exit status; raises what stops it.
 
     Args:
         alone: whether the process ends with it.
-        begin: makes the session, as `Session` does.
+        make_session: makes the session, as `Session` does.
     """
     if "_ARGCOMPLETE" in os.environ:
         from .completion import complete
 
         complete()
-    from .output import use_colours
-    from .reader import split
-    from .registry import FORMER, NAMES, load
+    from .output import set_color_mode
+    from .reader import split_command_line
+    from .registry import DEPRECATED_COMMANDS, NAMES, load_command
 
-    line = split(argv)
-    if line.command not in NAMES and line.command not in FORMER:
-        from .help import answer
+    line = split_command_line(argv)
+    if line.command not in NAMES and line.command not in DEPRECATED_COMMANDS:
+        from .help import handle_non_command
 
-        return answer(line)
-    program, command = f"fw {line.command}", load(line.command)
-    from .reader import HelpWanted, read
+        return handle_non_command(line)
+    program, command = f"fw {line.command}", load_command(line.command)
+    from .reader import HelpRequested, parse_options
 
     try:
-        options = read(command.Options, line.arguments, program, line.before)
-    except HelpWanted:
-        from .help import explain
+        options = parse_options(command.Options, line.arguments, program, line.before)
+    except HelpRequested:
+        from .help import print_command_help
 
-        return explain(program, command)
+        return print_command_help(program, command)
     output.quiet, output.as_json = options.quiet, options.json
-    use_colours(options.color)
-    if line.command in FORMER:
-        output.warning(f"`{program}` is deprecated; use `fw {FORMER[line.command]}`")
+    set_color_mode(options.color)
+    if line.command in DEPRECATED_COMMANDS:
+        output.warning(f"`{program}` is deprecated; use `fw {DEPRECATED_COMMANDS[line.command]}`")
     for text in options.outdated:
         output.warning(text)
 
     from ..errors import FactoryWagerError
     from ..model.settings import FORWARDED, is_behind_broker
-    from .results import show
+    from .results import print_result
     from .session import Session
 
     if is_behind_broker():
-        from ..broker.environment import refuse
+        from ..broker.environment import check_command_allowed
 
-        refuse(line.command, options)
+        check_command_allowed(line.command, options)
 
     if "WSL_DISTRO_NAME" in os.environ:  # `is_wsl`, without its import
         from ..project.location import enter_stored_spelling
 
         enter_stored_spelling()
-    session = (begin or Session)(line.command, options, output, alone=alone)
+    session = (make_session or Session)(line.command, options, output, alone=alone)
     if session.settings.store == FORWARDED:
         from ..forwarding.refusal import reject_writing_command
 
@@ -155,7 +159,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
     with output.showing_warnings(mark=not session.dry_run):
         try:
             session.check_profile()
-            return show(command.run(session, options), output)
+            return print_result(command.run(session, options), output)
         except FactoryWagerError as error:
             if error.service is not None and error.name is not None:
                 from ..entries.error_wording import reword_error
@@ -167,7 +171,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
             session.close()
 
 
-def _is_nowhere() -> bool:
+def _is_cwd_deleted() -> bool:
     """Whether the current directory was removed, which fails in too many places to be caught in each."""
     try:
         os.getcwd()
@@ -176,7 +180,7 @@ def _is_nowhere() -> bool:
     return False
 
 
-def debugging() -> bool:
+def is_debugging() -> bool:
     """Whether the user wants to see tracebacks."""
     from ..errors import FactoryWagerError
     from ..model.settings import Settings
@@ -189,7 +193,7 @@ def debugging() -> bool:
 
 def _report_bug(error: Exception, output: Output) -> None:
     """Report the kind of error, and nothing of its text, which may contain a value."""
-    if debugging():
+    if is_debugging():
         from traceback import format_tb
 
         for entry in format_tb(error.__traceback__):

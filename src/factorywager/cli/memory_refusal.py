@@ -8,17 +8,17 @@ from ..errors import ArgumentValueError
 from ..model.operation import Operation, Verb
 
 if TYPE_CHECKING:
-    from ..chain.links import Context, Onward
+    from ..chain.links import CallNext, OperationContext
     from ..flow import Flow
 
 
-class MemoryRefusal:
+class MemoryWriteGuard:
     """Rejects every operation that stores something."""
 
     every_read = False
     verbs = frozenset(verb for verb in Verb.ALL if verb.writes and verb is not Verb.DELETE)
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         raise ArgumentValueError(
             "nothing was stored, because the memory store is discarded when this command exits",
             hint="choose another store with --store or FACTORYWAGER_STORE",

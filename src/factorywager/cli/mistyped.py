@@ -50,14 +50,14 @@ _SYNONYMS: Final = MappingProxyType(
 )
 _SUBCOMMAND_SYNONYMS: Final = MappingProxyType({"ls": "list", "rm": "remove", "enable": "on", "disable": "off"})
 
-_CLOSE: Final = 0.8  # difflib's ratio: `improt` is close to `import`, but `reset` is not close to `set`
+_SIMILARITY_CUTOFF: Final = 0.8  # difflib's ratio: `improt` is close to `import`, but `reset` is not close to `set`
 
 
-def unknown_command(name: str, *, explained: bool = False) -> ArgumentValueError:
+def make_unknown_command_error(name: str, *, in_help: bool = False) -> ArgumentValueError:
     """The error for a name that the registry does not have.
 
     Args:
-        explained: the name was given to `fw help`.
+        in_help: the name was given to `fw help`.
     """
     if name in FAMILIES:
         hint = f"run `fw {name} --help` to list the subcommands"
@@ -65,11 +65,13 @@ def unknown_command(name: str, *, explained: bool = False) -> ArgumentValueError
     first, _, rest = name.partition(" ")
     family, word = (first, rest) if first in FAMILIES else ("", name)
     near = _suggest_subcommand(family, word.lower()) if family else _suggest_command(word.lower())
-    meant = ""
+    suggestion = ""
     if near is not None:
-        meant = f"; did you mean `fw help {near.partition(' --')[0]}`?" if explained else f"; did you mean `fw {near}`?"
+        suggestion = (
+            f"; did you mean `fw help {near.partition(' --')[0]}`?" if in_help else f"; did you mean `fw {near}`?"
+        )
     hint = f"run `fw help {family or '--all'}` to list the commands"
-    return ArgumentValueError(f"unknown command{meant}", hint=hint)
+    return ArgumentValueError(f"unknown command{suggestion}", hint=hint)
 
 
 def _suggest_command(word: str) -> str | None:
@@ -98,4 +100,8 @@ def _find_typo(word: str, names: Sequence[str]) -> str | None:
     names = [name for name in names if word not in (f"un{name}", f"de{name}")]
     swapped = [name for name in names if sorted(name) == sorted(word)]
     abbreviated = [name for name in names if len(word) > 2 and name.startswith(word)]
-    return next(iter(swapped), None) or suggest_name(word, names, cutoff=_CLOSE) or next(iter(abbreviated), None)
+    return (
+        next(iter(swapped), None)
+        or suggest_name(word, names, cutoff=_SIMILARITY_CUTOFF)
+        or next(iter(abbreviated), None)
+    )

@@ -22,11 +22,11 @@ from ..stores.provider import NAMES as STORES
 T = TypeVar("T")
 S = TypeVar("S", bound=str)
 
-LONGEST_TIMEOUT: Final = 86_400.0  # seconds; lock waits are limited by the platforms, and a day is within all limits
-_SHORTEST_TOKEN: Final = 16  # characters
+MAX_TIMEOUT: Final = 86_400.0  # seconds; lock waits are limited by the platforms, and a day is within all limits
+_MIN_TOKEN_LENGTH: Final = 16  # characters
 
 
-class Field:
+class OptionField:
     """One option or argument.
 
     Attributes:
@@ -98,7 +98,7 @@ def argument(metavar: str, help: str, *, choices: Sequence[S]) -> S: ...
 def argument(metavar: str, help: str, *, read: Callable[[str], T]) -> T: ...
 def argument(metavar: str, help: str, *, read: Any = None, choices: Sequence[str] = ()) -> Any:  # noqa: A002
     """An argument that must be given."""
-    return Field((), metavar, help, read=read, choices=choices, required=True)
+    return OptionField((), metavar, help, read=read, choices=choices, required=True)
 
 
 @overload
@@ -107,22 +107,22 @@ def optional(metavar: str, help: str) -> str | None: ...
 def optional(metavar: str, help: str, *, read: Callable[[str], T]) -> T | None: ...
 def optional(metavar: str, help: str, *, read: Any = None) -> Any:  # noqa: A002
     """An argument that may be left out, and is ``None`` then."""
-    return Field((), metavar, help, read=read)
+    return OptionField((), metavar, help, read=read)
 
 
 def remaining(metavar: str, help: str) -> tuple[str, ...]:  # noqa: A002
     """All further arguments; none may be empty, as ``"$FILE"`` is where the variable is not set."""
-    return Field((), metavar, help, read=_said, default=(), many=True)  # type: ignore[return-value]
+    return OptionField((), metavar, help, read=_parse_nonempty, default=(), many=True)  # type: ignore[return-value]
 
 
 def command(metavar: str, help: str, *, required: bool = True) -> tuple[str, ...]:  # noqa: A002
     """Another program's command line: its first word ends the options."""
-    return Field((), metavar, help, default=(), required=required, many=True, verbatim=True)  # type: ignore[return-value]
+    return OptionField((), metavar, help, default=(), required=required, many=True, verbatim=True)  # type: ignore[return-value]
 
 
 def flag(*flags: str, help: str) -> bool:  # noqa: A002
     """An option without a value."""
-    return Field(flags, None, help, default=False)  # type: ignore[return-value]
+    return OptionField(flags, None, help, default=False)  # type: ignore[return-value]
 
 
 @overload
@@ -147,7 +147,7 @@ def option(
     implied: str | None = None,
 ) -> Any:
     """An option with a value; ``short`` is its other name, such as ``-o``."""
-    return Field(
+    return OptionField(
         (flag, short) if short else (flag,), metavar, help, read=read, default=default, choices=choices, implied=implied
     )
 
@@ -158,16 +158,16 @@ def repeated(flag: str, metavar: str, help: str) -> tuple[str, ...]: ...
 def repeated(flag: str, metavar: str, help: str, *, read: Callable[[str], T]) -> tuple[T, ...]: ...
 def repeated(flag: str, metavar: str, help: str, *, read: Any = None) -> Any:  # noqa: A002
     """An option with a value that may be given several times; the value is a tuple."""
-    return Field((flag,), metavar, help, read=read, default=(), many=True)
+    return OptionField((flag,), metavar, help, read=read, default=(), many=True)
 
 
 @dataclass_transform(
     kw_only_default=True, field_specifiers=(argument, optional, remaining, command, flag, option, repeated)
 )
-class Declared:
+class BaseOptions:
     """The base class of option classes. Collects the fields of a class and its bases, in declaration order."""
 
-    FIELDS: ClassVar[tuple[Field, ...]] = ()
+    FIELDS: ClassVar[tuple[OptionField, ...]] = ()
     EXCLUSIVE: ClassVar[tuple[tuple[str, ...], ...]] = ()  # names of fields of which at most one may be given
     FORMER: ClassVar[Mapping[str, str]] = {}
     """Former names of options: they are accepted with a warning, and no help, completion or page shows them.  Each has
@@ -179,10 +179,10 @@ class Declared:
     outdated: Sequence[str] = ()  # a warning for each former name, and for each option without effect
 
     def __init_subclass__(cls) -> None:
-        found: dict[str, Field] = {}
+        found: dict[str, OptionField] = {}
         for base in reversed(cls.__mro__):
             for name, value in vars(base).items():
-                if isinstance(value, Field):
+                if isinstance(value, OptionField):
                     value.name = name
                     found[name] = value
         cls.FIELDS = tuple(found.values())
@@ -197,7 +197,7 @@ class Declared:
         """Return the words to read. A command that accepts another program's options moves them behind ``--``."""
         return words
 
-    def alone(self, label: str, *, besides: Sequence[str] = ()) -> None:
+    def reject_other_options(self, label: str, *, besides: Sequence[str] = ()) -> None:
         """Refuse all options but ``label`` and the common ones: nothing that was given is ignored.
 
         Args:
@@ -212,7 +212,7 @@ class Declared:
             if other != label:
                 raise ArgumentValueError(f"{label} cannot be used with {other}")
 
-    def spelled(self, names: Sequence[str]) -> list[str]:
+    def to_arguments(self, names: Sequence[str]) -> list[str]:
         """Return the named options, except those at their defaults, as arguments for a command that runs later.
 
         .. versionadded:: 1.4
@@ -229,7 +229,7 @@ class Declared:
         return words
 
 
-def file_to_write(text: str) -> str:
+def parse_output_path(text: str) -> str:
     """The name of a file that a command writes.
 
     Raises:
@@ -240,7 +240,7 @@ def file_to_write(text: str) -> str:
     return text
 
 
-def name_to_store(text: str) -> str:
+def parse_new_name(text: str) -> str:
     """The name of an entry that may be new.
 
     Raises:
@@ -250,17 +250,17 @@ def name_to_store(text: str) -> str:
     name, _, value = text.partition("=")
     if value and "=" not in value and name.replace("_", "").replace("-", "").isalnum():
         raise ArgumentValueError("expected a name, not NAME=VALUE; pipe the value in or type it at the prompt")
-    if len(text) >= _SHORTEST_TOKEN:  # for a shorter one the shapes need not be loaded
-        from ..detection.tokens import known
+    if len(text) >= _MIN_TOKEN_LENGTH:  # for a shorter one the shapes need not be loaded
+        from ..detection.tokens import identify_token
 
-        if known(text) is not None:
+        if identify_token(text) is not None:
             raise ArgumentValueError(
                 "this looks like a secret value, and names are not kept secret; put the name before the value"
             )
     return text
 
 
-def version_number(text: str) -> int:
+def parse_version_number(text: str) -> int:
     """The number of an entry's version.
 
     Raises:
@@ -271,29 +271,29 @@ def version_number(text: str) -> int:
     return int(text)
 
 
-def _said(text: str) -> str:
+def _parse_nonempty(text: str) -> str:
     if not text:
         raise ArgumentValueError("the value is empty (is a shell variable unset?)")
     return text
 
 
-def _seconds(text: str) -> float:
+def _parse_timeout(text: str) -> float:
     try:
         seconds = float(text)
     except ValueError:
         seconds = 0.0
-    if not 0 < seconds <= LONGEST_TIMEOUT:
-        raise ArgumentValueError(f"expected a number of seconds greater than 0 and at most {LONGEST_TIMEOUT:g}")
+    if not 0 < seconds <= MAX_TIMEOUT:
+        raise ArgumentValueError(f"expected a number of seconds greater than 0 and at most {MAX_TIMEOUT:g}")
     return seconds
 
 
-def _clearing(text: str) -> int:
-    if not (text.isascii() and text.isdecimal() and len(text) < 10 and int(text) <= LONGEST_TIMEOUT):
-        raise ArgumentValueError(f"expected an integer number of seconds, at most {LONGEST_TIMEOUT:g}")
+def _parse_clear_delay(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and len(text) < 10 and int(text) <= MAX_TIMEOUT):
+        raise ArgumentValueError(f"expected an integer number of seconds, at most {MAX_TIMEOUT:g}")
     return int(text)
 
 
-class CommonOptions(Declared):
+class CommonOptions(BaseOptions):
     """The options that every command takes, before its name or after it."""
 
     service: str | None = option(
@@ -312,7 +312,7 @@ class CommonOptions(Declared):
     )
     json: bool = flag("--json", help="print the result as JSON")
     timeout: float = option(
-        "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_seconds, default=DEFAULT_TIMEOUT
+        "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_parse_timeout, default=DEFAULT_TIMEOUT
     )
     no_input: bool = flag("--no-input", help="never prompt; fail instead")
     color: str = option(
@@ -325,7 +325,7 @@ class CommonOptions(Declared):
     quiet: bool = flag("--quiet", help="hide notes and warnings")
 
 
-class CopyingOptions(CommonOptions):
+class ClipboardOptions(CommonOptions):
     """The options of commands that can copy a value to the clipboard instead of printing it."""
 
     copy: bool = flag("--copy", "-c", help="copy the value to the clipboard instead of printing it")
@@ -333,7 +333,7 @@ class CopyingOptions(CommonOptions):
         "--clear",
         "SECONDS",
         "copy the value and clear the clipboard after SECONDS (default: 45; 0 means never)",
-        read=_clearing,
+        read=_parse_clear_delay,
     )
 
     @property
@@ -342,17 +342,17 @@ class CopyingOptions(CommonOptions):
         return self.copy or self.clear is not None
 
 
-class RehearsedOptions(CommonOptions):
+class DryRunOptions(CommonOptions):
     """The options of commands that change something: adds ``--dry-run``."""
 
     dry_run: bool = flag("--dry-run", help="show what would happen without changing anything")
 
-    def done(self, past: str, present: str) -> str:
+    def tense(self, past: str, present: str) -> str:
         """Return the verb for a result message: ``stored``, or ``would store`` in a dry run."""
         return f"would {present}" if self.dry_run else past
 
 
-class ConfirmedOptions(RehearsedOptions):
+class ConfirmedOptions(DryRunOptions):
     """The options of commands that ask, at a terminal, before they delete or replace a value."""
 
     yes: bool = flag("--yes", "-y", help="do not ask before deleting or replacing a value")

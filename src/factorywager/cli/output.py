@@ -25,7 +25,7 @@ from ..model.settings import REASON, STORE
 STDOUT: Final = 1
 STDERR: Final = 2
 
-_OURS: Final = (
+_OUR_WARNINGS: Final = (
     BestPracticeWarning,
     ExpiredWarning,
     FallbackWarning,
@@ -35,7 +35,7 @@ _OURS: Final = (
     UnreadableWarning,
 )
 
-OPTIONS: Final = {
+HINT_OPTIONS: Final = {
     STORE.variable: "--store",
     REASON.variable: "--reason",
     "timeout=": "--timeout",
@@ -57,7 +57,7 @@ OPTIONS: Final = {
 BOLD, RED, GREEN, YELLOW, CYAN, _RESET = "\x1b[1m", "\x1b[1;31m", "\x1b[32m", "\x1b[33m", "\x1b[36m", "\x1b[0m"
 
 
-class _Colours:
+class _ColorMode:
     """The process-wide value of ``--color``, set by `set_color_mode`."""
 
     when = "auto"
@@ -106,10 +106,10 @@ def make_write_error(error: OSError) -> StoreError:
     """The error for a failed write to stdout."""
     from ..transports.files.descriptor import PLAIN
 
-    return PLAIN.of(error, "standard output", "write to")
+    return PLAIN.translate(error, "standard output", "write to")
 
 
-def shown(text: str) -> str:
+def escape_text(text: str) -> str:
     """Escape the characters that could move a terminal's cursor or reverse its text."""
     if text.isprintable():
         return text
@@ -158,29 +158,29 @@ class Output:
         self.write(dumps(document, indent=2).encode() + b"\n")
 
     def table(self, heads: Sequence[str], rows: Sequence[Sequence[str]], spare: Sequence[str] = ()) -> None:
-        """Columns under their heads; cells are escaped with `shown`, and fit the terminal if stdout is one.
+        """Columns under their heads; cells are escaped with `escape_text`, and fit the terminal if stdout is one.
 
         Args:
             spare: heads of columns that a narrow terminal does not show, the least needed one first.
         """
-        cells = [list(heads), *([shown(cell) for cell in row] for row in rows)]
-        from .terminal.width import columns, table
+        cells = [list(heads), *([escape_text(cell) for cell in row] for row in rows)]
+        from .terminal.width import layout_table, terminal_width
 
-        for number, lines in enumerate(table(cells, columns() if os.isatty(STDOUT) else None, spare)):
+        for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, spare)):
             for line in lines:
-                self.line(painted(line, BOLD) if number == 0 else line)
+                self.line(colorize(line, BOLD) if number == 0 else line)
 
     # --- for people ---------------------------------------------------------------------------
 
     def note(self, text: str) -> None:
         if not self.quiet:
-            say(fitted(shown(name_program(text)), 2))
+            write_stderr(fit_line(escape_text(adapt_program_name(text)), 2))
 
     def warning(self, text: str) -> None:
         """Print each text once, however often it comes up."""
         if not self.quiet and text not in self._warned:
             self._warned.add(text)
-            say(_labelled("warning:", YELLOW, shown(name_program(in_options(text)))))
+            write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(rewrite_as_options(text)))))
 
     @contextmanager
     def showing_warnings(self, *, mark: bool, fallback: str | None = None) -> Iterator[None]:
@@ -195,12 +195,12 @@ class Output:
         show = warnings.showwarning
 
         def shown_as_line(message: Warning | str, category: type[Warning], *place: Any) -> None:
-            if not issubclass(category, _OURS):
+            if not issubclass(category, _OUR_WARNINGS):
                 show(message, category, *place)
                 return
             if issubclass(category, FallbackWarning):
                 text = str(message) if fallback is None else fallback
-                if not text or self.quiet or self.as_json or not is_new(text, mark=mark):
+                if not text or self.quiet or self.as_json or not is_new_notice(text, mark=mark):
                     return
                 if fallback is not None:
                     self.note(fallback)
@@ -208,7 +208,7 @@ class Output:
             self.warning(str(message))
 
         with warnings.catch_warnings():
-            for category in _OURS:
+            for category in _OUR_WARNINGS:
                 warnings.simplefilter("always", category)
             warnings.showwarning = shown_as_line  # type: ignore[assignment]
             yield
@@ -217,24 +217,24 @@ class Output:
         """Show a line on a terminal that the next one overwrites; ``None`` clears it."""
         if self.quiet or os.environ.get("TERM") == "dumb" or not os.isatty(STDERR):
             return
-        line = "" if text is None else shown(text)
+        line = "" if text is None else escape_text(text)
         if not _is_legacy_console(STDERR):
-            say(f"\r\x1b[K{line}", end="")
+            write_stderr(f"\r\x1b[K{line}", end="")
             return
-        from .terminal.width import width
+        from .terminal.width import display_width
 
-        say(f"\r{' ' * self._progress_width}\r{line}", end="")
-        self._progress_width = width(line)
+        write_stderr(f"\r{' ' * self._progress_width}\r{line}", end="")
+        self._progress_width = display_width(line)
 
     def error(self, error: FactoryWagerError) -> None:
         self.failure(describe_error(error), error.hint)
 
     def failure(self, text: str, hint: str | None) -> None:
         # an error about many things has one of them on a line, indented; any other line break is escaped
-        first, *rest = map(shown, name_program(text).split("\n  "))
-        say("\n".join([_labelled("error:", RED, first), *(fitted(f"  {each}", 4) for each in rest)]))
+        first, *rest = map(escape_text, adapt_program_name(text).split("\n  "))
+        write_stderr("\n".join([_format_labeled("error:", RED, first), *(fit_line(f"  {each}", 4) for each in rest)]))
         if hint is not None:
-            say(_labelled("hint:", CYAN, shown(name_program(in_options(hint)))))
+            write_stderr(_format_labeled("hint:", CYAN, escape_text(adapt_program_name(rewrite_as_options(hint)))))
 
 
 def describe_error(error: FactoryWagerError) -> str:
@@ -253,22 +253,22 @@ def describe_error(error: FactoryWagerError) -> str:
     return first + newline + rest
 
 
-def _labelled(label: str, colour: str, text: str) -> str:
+def _format_labeled(label: str, colour: str, text: str) -> str:
     """A line for stderr that begins with a coloured word; what does not fit goes on below the text behind it."""
-    line = fitted(f"{label} {text}", len(label) + 1)
-    return painted(label, colour, STDERR) + line.removeprefix(label)
+    line = fit_line(f"{label} {text}", len(label) + 1)
+    return colorize(label, colour, STDERR) + line.removeprefix(label)
 
 
-def fitted(line: str, indent: int, descriptor: int = STDERR) -> str:
+def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
     """A line, broken at spaces so that it fits if the descriptor is a terminal; what follows is indented."""
     if not os.isatty(descriptor):
         return line
-    from .terminal.width import columns, wrapped
+    from .terminal.width import terminal_width, wrap_lines
 
-    return "\n".join(wrapped(line, columns(descriptor), indent))
+    return "\n".join(wrap_lines(line, terminal_width(descriptor), indent))
 
 
-def say(text: str, end: str = "\n") -> None:
+def write_stderr(text: str, end: str = "\n") -> None:
     """Write a line to stderr.  A failure is ignored: there is nowhere left to report it."""
     stream = sys.stderr
     if stream is None:
@@ -299,22 +299,22 @@ def _is_legacy_console(descriptor: int) -> bool:
     return False
 
 
-def painted(text: str, colour: str, descriptor: int = STDOUT) -> str:
+def colorize(text: str, colour: str, descriptor: int = STDOUT) -> str:
     """Return ``text`` in a color, if color is enabled for the descriptor; see `set_color_mode`."""
-    return f"{colour}{text}{_RESET}" if _coloured(descriptor) and not _is_legacy_console(descriptor) else text
+    return f"{colour}{text}{_RESET}" if _uses_color(descriptor) and not _is_legacy_console(descriptor) else text
 
 
-def use_colours(when: str) -> None:
+def set_color_mode(when: str) -> None:
     """Follow ``--color``: ``always``, ``never``, or ``auto``.
 
     ``auto``: never with NO_COLOR (no-color.org), always with FORCE_COLOR (force-color.org), else on terminals.
     """
-    _Colours.when = when
+    _ColorMode.when = when
 
 
-def _coloured(descriptor: int) -> bool:
-    if _Colours.when != "auto":
-        return _Colours.when == "always"
+def _uses_color(descriptor: int) -> bool:
+    if _ColorMode.when != "auto":
+        return _ColorMode.when == "always"
     if os.environ.get("NO_COLOR"):
         return False
     if forced := os.environ.get("FORCE_COLOR"):
@@ -322,7 +322,7 @@ def _coloured(descriptor: int) -> bool:
     return os.environ.get("TERM") != "dumb" and os.isatty(descriptor)
 
 
-def in_options(text: str) -> str:
+def rewrite_as_options(text: str) -> str:
     """A hint of the library, with options in the place of settings and arguments.
 
     The library names these in parentheses: ``(FACTORYWAGER_STORE=vault)`` becomes ``(--store vault)``, and
@@ -330,11 +330,11 @@ def in_options(text: str) -> str:
     """
     import re
 
-    named = rf"\(({'|'.join(OPTIONS)})(?:=|(?=\))|(?<==))(\)?)"
-    return re.sub(named, lambda found: f"({OPTIONS[found[1]]}{found[2] or ' '}", text)
+    named = rf"\(({'|'.join(HINT_OPTIONS)})(?:=|(?=\))|(?<==))(\)?)"
+    return re.sub(named, lambda found: f"({HINT_OPTIONS[found[1]]}{found[2] or ' '}", text)
 
 
-def name_program(text: str) -> str:
+def adapt_program_name(text: str) -> str:
     """Advice for people, with ``factorywager`` for ``fw`` on Windows, unless the user typed ``fw``.
 
     In PowerShell, ``fw`` is an alias of Format-Wide: ``fw import`` prints nothing and succeeds.
@@ -346,7 +346,7 @@ def name_program(text: str) -> str:
     return re.sub(r"(?m)(^|`|[:;{|& ] )fw (?=[a-z])", r"\1factorywager ", text)
 
 
-def is_new(text: str, *, mark: bool) -> bool:
+def is_new_notice(text: str, *, mark: bool) -> bool:
     """Whether this user has not seen a notice yet.
 
     A mark is an empty file, named after the text, in the platform's place for a program's state.  The text names its

@@ -7,8 +7,8 @@ import textwrap
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from .options import CommonOptions, Field
-from .terminal.width import columns, wrapped
+from .options import CommonOptions, OptionField
+from .terminal.width import terminal_width, wrap_lines
 
 Completer = Callable[..., list[str]]
 
@@ -19,28 +19,28 @@ class _Formatter(argparse.RawDescriptionHelpFormatter):
     """Help as wide as the terminal; an option's help begins where half of a narrow terminal is left for it."""
 
     def __init__(self, prog: str) -> None:
-        super().__init__(prog, width=columns(), max_help_position=min(24, columns() // 3))
+        super().__init__(prog, width=terminal_width(), max_help_position=min(24, terminal_width() // 3))
 
     def _split_lines(self, text: str, width: int) -> list[str]:
         """The values of an option have hyphens, and are copied from here."""
         return textwrap.wrap(" ".join(text.split()), width, break_on_hyphens=False)
 
 
-def parser(program: str, kind: type[CommonOptions], description: str | None) -> argparse.ArgumentParser:
+def build_parser(program: str, kind: type[CommonOptions], description: str | None) -> argparse.ArgumentParser:
     """A parser of one command, which shows help as ``format_help``."""
-    made = argparse.ArgumentParser(
+    result = argparse.ArgumentParser(
         prog=program,
-        usage=usage(program, kind),
+        usage=format_usage(program, kind),
         description=description,
         allow_abbrev=False,
         add_help=False,
         formatter_class=_Formatter,
     )
-    fill(made, kind)
-    return made
+    add_options(result, kind)
+    return result
 
 
-def usage(program: str, kind: type[CommonOptions]) -> str:
+def format_usage(program: str, kind: type[CommonOptions]) -> str:
     """The arguments; options are below, and a list of them all is wider than a terminal."""
     words = []
     for field in kind.FIELDS:
@@ -48,10 +48,10 @@ def usage(program: str, kind: type[CommonOptions]) -> str:
             word = f"{field.metavar} ..." if field.many else str(field.metavar)
             words.append(word if field.required else f"[{word}]")
     line = " ".join(["usage:", program, "[OPTIONS]", *words])
-    return "\n".join(wrapped(line, columns(), 8)).removeprefix("usage: ")
+    return "\n".join(wrap_lines(line, terminal_width(), 8)).removeprefix("usage: ")
 
 
-def fill(
+def add_options(
     into: argparse.ArgumentParser, kind: type[CommonOptions], completers: Mapping[str, Completer] = _NO_COMPLETERS
 ) -> None:
     """Add what ``kind`` declares; the common options come last, in a group of their own."""
@@ -65,13 +65,13 @@ def fill(
             if names not in groups:
                 groups[names] = into.add_mutually_exclusive_group()
             group = groups[names]
-        action = _add(group, field)
+        action = _add_field(group, field)
         if field.name in completers:
             action.completer = completers[field.name]  # type: ignore[attr-defined]  # where argcomplete looks for it
     common.add_argument("-h", "--help", action="help", help="show this help and exit")
 
 
-def _add(to: Any, field: Field) -> argparse.Action:
+def _add_field(to: Any, field: OptionField) -> argparse.Action:
     # SUPPRESS: a default of the inner parser would cover what was given before the command's name
     settings: dict[str, Any] = {"help": field.help.replace("%", "%%"), "default": argparse.SUPPRESS}
     if field.metavar is None:
@@ -88,5 +88,5 @@ def _add(to: Any, field: Field) -> argparse.Action:
             settings["nargs"] = argparse.REMAINDER
         elif not field.flags and not field.required:
             settings["nargs"] = "*" if field.many else "?"
-    made: argparse.Action = to.add_argument(*(sorted(field.flags, key=len) or [field.name]), **settings)
-    return made
+    result: argparse.Action = to.add_argument(*(sorted(field.flags, key=len) or [field.name]), **settings)
+    return result

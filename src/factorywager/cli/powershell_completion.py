@@ -17,7 +17,7 @@ from typing import Final
 from argcomplete.completers import BaseCompleter
 from argcomplete.finders import CompletionFinder
 
-from ..model.powershell import REMOVE_ALIAS, powershell_quoted
+from ..model.powershell import REMOVE_ALIAS, quote_powershell
 
 # If a completer returns nothing, PowerShell completes file names; where none fits, the word itself is offered.
 _SCRIPT: Final = """\
@@ -56,7 +56,7 @@ _QUOTES: Final = re.compile("['\u2018-\u201b]")  # PowerShell takes typographic 
 
 def build_script(program: str) -> str:
     """Return the code for the profile. Without the alias's removal, `fw` would complete as `Format-Wide`."""
-    return REMOVE_ALIAS + _SCRIPT.replace("PROGRAM", powershell_quoted(program))
+    return REMOVE_ALIAS + _SCRIPT.replace("PROGRAM", quote_powershell(program))
 
 
 def answer_request(parser: ArgumentParser, request: str) -> str:

@@ -6,20 +6,20 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from ..formats.age.recipients import MOST_RSA_BITS, has_private_key, is_public_key, read_recipients
-from ..transports.files.reading import FileKind, named, read_named, text_of
+from ..formats.age.recipients import MAX_RSA_BITS, has_private_key, is_public_key, read_recipients
+from ..transports.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
 if TYPE_CHECKING:
     from ..formats.age.keys import PublicKey, RsaPublicKey
     from ..formats.age.plugins import PluginRecipient
     from .session import Session
 
-_KIND: Final = FileKind("a list of public keys", 1 << 20)
+_KEY_LIST_FILE: Final = FileKind("a list of public keys", 1 << 20)
 _NOT_A_PATH: Final = re.compile(r"^\s*$|\n|^age1\w*$|^ssh-(?:ed25519|rsa)(?: |$)")  # nothing, a list, or part of a key
 
 
 def read_public_keys(
-    session: Session, argument: str, label: str, most_rsa_bits: int = MOST_RSA_BITS
+    session: Session, argument: str, label: str, most_rsa_bits: int = MAX_RSA_BITS
 ) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the keys, with a warning for each SSH key in a list that age cannot use.
 
@@ -32,5 +32,8 @@ def read_public_keys(
     text = argument
     is_text = is_public_key(text) or has_private_key(text) or _NOT_A_PATH.search(text)
     if not is_text or os.path.lexists(argument):
-        text, label = text_of(read_named(argument, _KIND, session.start_deadline()).raw), named(argument)
+        text, label = (
+            decode_file_text(read_user_file(argument, _KEY_LIST_FILE, session.start_deadline()).raw),
+            describe_path(argument),
+        )
     return read_recipients(text, label, session.output.warning, most_rsa_bits)

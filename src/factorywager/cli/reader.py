@@ -16,7 +16,7 @@ from typing import Any, Final, NoReturn, TypeVar
 
 from ..errors import ArgumentValueError
 from ..model.named_tuple import NamedTuple
-from .options import CommonOptions, Declared, Field
+from .options import BaseOptions, CommonOptions, OptionField
 from .registry import FAMILIES
 
 
@@ -34,7 +34,7 @@ class CommandLine(NamedTuple):
     before: int = 0
 
 
-def split(argv: Sequence[str]) -> CommandLine:
+def split_command_line(argv: Sequence[str]) -> CommandLine:
     """Find the command's name among the common options that stand before it."""
     with_value = [flag for field in CommonOptions.FIELDS if field.metavar is not None for flag in field.flags]
     rest = list(argv)
@@ -55,16 +55,16 @@ def split(argv: Sequence[str]) -> CommandLine:
     return CommandLine(" ".join(words), rest, at)
 
 
-O = TypeVar("O", bound=Declared)  # noqa: E741 - options
+O = TypeVar("O", bound=BaseOptions)  # noqa: E741 - options
 
 HELP: Final = ("--help", "-h")
 
 
-class HelpWanted(Exception):  # noqa: N818 - not an error
+class HelpRequested(Exception):  # noqa: N818 - not an error
     """``--help`` was among the arguments."""
 
 
-def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> O:
+def parse_options(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> O:
     """The options that ``words`` give.
 
     Args:
@@ -76,24 +76,26 @@ def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> 
         NotFoundError: on Windows, a wildcard matches no file.
         HelpWanted: help was asked for.
     """
-    return _Reader(kind, program, before).read(kind, kind.arrange_words(words))
+    return _OptionParser(kind, program, before).read(kind, kind.arrange_words(words))
 
 
-_NAMES: Final = "; if an argument starts with -, put -- before it"
+_DASH_HINT: Final = "; if an argument starts with -, put -- before it"
 
-_SECRETS: Final = frozenset({"value", "token", "password"})  # arguments that a word with a dash may have been meant for
-_LONGEST_NAME: Final = 24  # of an option that is repeated
-_NEAR: Final = 0.66  # of difflib's ratio: `--foo` is not near `--color`, and `--out` is near `--output`
+_SECRET_ARGUMENTS: Final = frozenset(
+    {"value", "token", "password"}
+)  # arguments that a word with a dash may have been meant for
+_MAX_ECHOED_LENGTH: Final = 24  # of an option that is repeated
+_SIMILARITY_CUTOFF: Final = 0.66  # of difflib's ratio: `--foo` is not near `--color`, and `--out` is near `--output`
 
 
-class _Reader:
-    def __init__(self, kind: type[Declared], program: str, before: int) -> None:
+class _OptionParser:
+    def __init__(self, kind: type[BaseOptions], program: str, before: int) -> None:
         self._program = program
         self._before = before
         self._words: Sequence[str] = ()
         self._by_flag = {flag: field for field in kind.FIELDS for flag in field.flags}
-        self._former = kind.FORMER
-        self._places = [field for field in kind.FIELDS if not field.flags]
+        self._deprecated = kind.FORMER
+        self._positionals = [field for field in kind.FIELDS if not field.flags]
         self._values: dict[str, Any] = {}
         self._outdated: tuple[str, ...] = ()
 
@@ -108,9 +110,9 @@ class _Reader:
                 self._option(word, line)
             else:
                 arguments.append(word)
-                if any(field.verbatim for field in self._places[: len(arguments)]):
+                if any(field.verbatim for field in self._positionals[: len(arguments)]):
                     arguments.extend(line)
-        self._place(arguments)
+        self._assign_positionals(arguments)
         for name, *others in kind.IGNORED:
             if name in self._values:
                 self._ignore(others, name)
@@ -124,13 +126,13 @@ class _Reader:
     def _option(self, word: str, line: Iterator[str]) -> None:
         name, has_value, value = word.partition("=")
         if name in HELP:
-            raise HelpWanted
+            raise HelpRequested
         field = self._by_flag.get(name)
-        if field is None and name in self._former:
-            self._take_former(name, word, line)
+        if field is None and name in self._deprecated:
+            self._take_deprecated(name, word, line)
             return
         if field is None:
-            self._refuse(word, len(self._words) - length_hint(line))
+            self._reject_unknown(word, len(self._words) - length_hint(line))
         if field.metavar is None:
             if has_value:
                 self._fail(f"{name} does not take a value")
@@ -145,8 +147,8 @@ class _Reader:
             self._fail(f"{name} requires a value: {field.metavar}")
         self._take(field, text)
 
-    def _take_former(self, name: str, word: str, line: Iterator[str]) -> None:
-        now = self._former[name]
+    def _take_deprecated(self, name: str, word: str, line: Iterator[str]) -> None:
+        now = self._deprecated[name]
         if now in self._by_flag:
             self._outdated += (f"{name} is deprecated; use {now}",)
             self._option(now + word.removeprefix(name), line)
@@ -155,11 +157,11 @@ class _Reader:
         else:
             self._outdated += (f"{name} is no longer needed: {now}",)
 
-    def _place(self, arguments: list[str]) -> None:
+    def _assign_positionals(self, arguments: list[str]) -> None:
         """Give the arguments to the fields that take them, in order."""
         missing: list[str] = []
         left = iter(arguments)
-        for field in self._places:
+        for field in self._positionals:
             given = list(left) if field.many else list(islice(left, 1))
             for word in given:
                 self._take(field, word)
@@ -170,10 +172,10 @@ class _Reader:
                 f"missing argument{'' if len(missing) == 1 else 's'}: {', '.join(missing)}", self._advise_quotes()
             )
         if list(left):
-            takes = f"at most {_count(len(self._places))}" if self._places else "no arguments"
+            takes = f"at most {_format_argument_count(len(self._positionals))}" if self._positionals else "no arguments"
             self._fail(f"expected {takes}, but got {len(arguments)}")
 
-    def _take(self, field: Field, text: str) -> None:
+    def _take(self, field: OptionField, text: str) -> None:
         if sys.platform == "win32":
             from .windows_paths import expand_argument
 
@@ -182,13 +184,13 @@ class _Reader:
         else:
             self._take_value(field, text)
 
-    def _take_value(self, field: Field, text: str) -> None:
+    def _take_value(self, field: OptionField, text: str) -> None:
         if field.choices and text not in field.choices:
             from ..model.suggestions import suggest_name
 
             near = suggest_name(text, field.choices)
-            meant = "" if near is None else f"; did you mean {near}?"
-            self._fail(f"{field.label}: expected one of {', '.join(field.choices)}{meant}")
+            suggestion = "" if near is None else f"; did you mean {near}?"
+            self._fail(f"{field.label}: expected one of {', '.join(field.choices)}{suggestion}")
         value: Any = text
         if field.read is not None:
             try:
@@ -201,52 +203,54 @@ class _Reader:
 
     def _ignore(self, others: Sequence[str], name: str) -> None:
         """Drop what has no effect beside the option of that name."""
-        labels = {field.name: field.label for field in (*self._by_flag.values(), *self._places)}
+        labels = {field.name: field.label for field in (*self._by_flag.values(), *self._positionals)}
         for other in others:
             if self._values.pop(other, None) is not None:
                 self._outdated += (f"{labels[other]} has no effect with {labels[name]}",)
 
     def _check_exclusive(self, names: Sequence[str]) -> None:
-        fields = dict.fromkeys([*self._by_flag.values(), *self._places])
+        fields = dict.fromkeys([*self._by_flag.values(), *self._positionals])
         given = [field.label for field in fields if field.name in names and self._values.get(field.name)]
         if len(given) > 1:
             self._fail(f"{given[0]} cannot be used with {given[1]}")
 
-    def _refuse(self, word: str, number: int) -> NoReturn:
+    def _reject_unknown(self, word: str, number: int) -> NoReturn:
         """Fail because of an option that does not exist: the ``number``th of the words."""
         from ..model.suggestions import suggest_name
 
         name = word.partition("=")[0].lstrip("-")
         flags = [flag.lstrip("-") for flag in self._by_flag if len(flag) > 2]
         longer = (flag for flag in flags if len(name) > 2 and flag.startswith(name))
-        if near := next(longer, None) or suggest_name(name, flags, cutoff=_NEAR):
+        if near := next(longer, None) or suggest_name(name, flags, cutoff=_SIMILARITY_CUTOFF):
             self._fail(f"unknown option; did you mean --{near}?")
         if self._is_harmless(word):
             self._fail(f"unknown option: {word}", self._advise_quotes())
         place = f"argument {number}"
         if number > self._before:
             place = f"argument {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
-        self._fail(f"unknown option in {place} (not shown, in case it is a secret)", _NAMES if self._places else "")
+        self._fail(
+            f"unknown option in {place} (not shown, in case it is a secret)", _DASH_HINT if self._positionals else ""
+        )
 
     def _is_harmless(self, word: str) -> bool:
         """Whether the word cannot be a secret: a letter, or lower-case words where the command takes no secret."""
         name = word.lstrip("-")
         letters = name.replace("-", "")
-        if not (letters.isascii() and letters.isalpha() and letters.islower() and len(name) <= _LONGEST_NAME):
+        if not (letters.isascii() and letters.isalpha() and letters.islower() and len(name) <= _MAX_ECHOED_LENGTH):
             return False
-        takes_secrets = any(field.name in _SECRETS for field in self._places)
+        takes_secrets = any(field.name in _SECRET_ARGUMENTS for field in self._positionals)
         return len(name) == 1 or (word.startswith("--") and not takes_secrets)
 
     def _advise_quotes(self) -> str:
         """PowerShell expands an unquoted ``@dev`` to nothing, so the command is missing or its options are ours."""
         from ..model.powershell import may_be_powershell
 
-        takes_command = any(field.verbatim for field in self._places)
+        takes_command = any(field.verbatim for field in self._positionals)
         return "; in PowerShell, quote @NAME: `run '@dev'`" if takes_command and may_be_powershell() else ""
 
     def _fail(self, message: str, advice: str = "") -> NoReturn:
         raise ArgumentValueError(message, hint=f"run `{self._program} --help` for usage{advice}")
 
 
-def _count(number: int) -> str:
+def _format_argument_count(number: int) -> str:
     return f"{number} argument{'' if number == 1 else 's'}"

@@ -143,7 +143,7 @@ HIDDEN: Final = frozenset({"helper"})
 
 # Former names of commands, each with what to use now: they are accepted with a warning, and no list, help or page shows
 # them.  Like every command they have a module, which leaves the work to the command that took over.
-FORMER: Final = MappingProxyType(
+DEPRECATED_COMMANDS: Final = MappingProxyType(
     {
         "vault history": "history --store vault",
     }
@@ -205,12 +205,12 @@ FAMILIES: Final = MappingProxyType(
 )
 
 
-def load(name: str) -> CommandModule:
+def load_command(name: str) -> CommandModule:
     """The command of that name: ``vault init`` is ``vault_admin/commands/init.py``."""
-    return cast("CommandModule", import_module(module_of(name)))
+    return cast("CommandModule", import_module(find_module_name(name)))
 
 
-def module_of(name: str) -> str:
+def find_module_name(name: str) -> str:
     """The full name of a command's module."""
     family, _, act = name.partition(" ")
     for word in (name, family):

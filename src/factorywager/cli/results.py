@@ -72,7 +72,7 @@ class Result(Generic[D]):
         self.json = json
 
 
-def show(result: Result[D], output: Output) -> int:
+def print_result(result: Result[D], output: Output) -> int:
     """Write a result; returns the exit status."""
     if result.answer is not None:
         output.note(result.answer)

@@ -12,15 +12,15 @@ from ..errors import AccessDeniedError
 from ..model.operation import Operation, Verb
 
 if TYPE_CHECKING:
-    from ..chain.links import Context, Onward
+    from ..chain.links import CallNext, OperationContext
     from ..flow import Flow
 
 
-class SandboxRefusal:
+class SandboxGuard:
     every_read = False
     verbs = frozenset(Verb.ALL)
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         raise AccessDeniedError(
             "the store is not available in the sandbox",
             hint="run this command outside the sandbox; if you are an agent, ask the user to do so",

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 
-from ..transports.files.descriptor import silence
+from ..transports.files.descriptor import redirect_to_null
 from .main import program
 
 
@@ -19,7 +19,7 @@ def run_task() -> None:
     os.environ.update(dict(word.split("=", 1) for word in sys.argv[1:end]))
     del sys.argv[1 : end + 1]
     if sys.stdout is None:  # pythonw.exe starts without standard streams
-        silence(0, 1, 2)
+        redirect_to_null(0, 1, 2)
         sys.stdin, sys.stdout, sys.stderr = os.fdopen(0), os.fdopen(1, "w"), os.fdopen(2, "w", errors="replace")
     program()
 

@@ -1,4 +1,5 @@
-"""`documents_schema`: the JSON Schema of each command's ``--json`` document, derived from the type of its `Result`.
+"""`build_documents_schema`: the JSON Schema of each command's ``--json`` document, derived from the type of its
+`Result`.
 
 The types are in the ``documents`` module beside the commands; `Schema` adds what Python's types cannot express.
 """
@@ -22,7 +23,7 @@ from typing import (
     is_typeddict,
 )
 
-from .registry import NAMES, load, module_of
+from .registry import NAMES, find_module_name, load_command
 
 
 class Schema:
@@ -38,42 +39,42 @@ Moment = Annotated[str, Schema(format="date-time")]
 _SCALARS: Final = {str: "string", int: "integer", float: "number", bool: "boolean", NoneType: "null"}
 
 
-def documents_schema() -> dict[str, Any]:
+def build_documents_schema() -> dict[str, Any]:
     """One definition for each command that prints a document: ``vault-init`` is that of ``vault init``.
 
     A document that several commands print is defined at the first one; the others refer to it.
     """
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "$defs": {_key(name): _definition(name) for name in NAMES if document_type(name) is not NoneType},
+        "$defs": {_key(name): _definition(name) for name in NAMES if find_document_type(name) is not NoneType},
     }
 
 
 @cache
-def document_type(name: str) -> Any:
+def find_document_type(name: str) -> Any:
     """The type of the document in what the command's ``run`` returns."""
-    command = load(name)
-    known = {name: each for module in [*_documents(), command] for name, each in vars(module).items()}
+    command = load_command(name)
+    known = {name: each for module in [*_import_document_modules(), command] for name, each in vars(module).items()}
     (kind,) = get_args(get_type_hints(command.run, known, include_extras=True)["return"])
     return kind
 
 
 @cache
-def _documents() -> list[ModuleType]:
+def _import_document_modules() -> list[ModuleType]:
     """The modules of documents, one beside the commands of each capability."""
-    packages = {module_of(name).rpartition(".")[0] for name in NAMES}
+    packages = {find_module_name(name).rpartition(".")[0] for name in NAMES}
     return [import_module(f"{each}.documents") for each in sorted(packages) if find_spec(f"{each}.documents")]
 
 
 def _definition(name: str) -> dict[str, Any]:
-    kind = document_type(name)
-    return _of(kind, top=True) if _first_command(kind) == name else _reference(kind)
+    kind = find_document_type(name)
+    return _build_schema(kind, top=True) if _first_command(kind) == name else _reference(kind)
 
 
 @cache
 def _first_command(kind: Any) -> str | None:
     """The first command that prints this document alone; ``None`` if it is only a part of documents."""
-    return next((name for name in NAMES if document_type(name) == kind), None)
+    return next((name for name in NAMES if find_document_type(name) == kind), None)
 
 
 def _reference(kind: Any) -> dict[str, Any]:
@@ -84,37 +85,37 @@ def _key(name: str) -> str:
     return name.replace(" ", "-")
 
 
-def _of(kind: Any, *, top: bool = False) -> dict[str, Any]:
+def _build_schema(kind: Any, *, top: bool = False) -> dict[str, Any]:
     origin, arguments = get_origin(kind), get_args(kind)
     if kind is object:
-        made: dict[str, Any] = {}
+        schema: dict[str, Any] = {}
     elif kind in _SCALARS:
-        made = {"type": _SCALARS[kind]}
+        schema = {"type": _SCALARS[kind]}
     elif is_typeddict(kind):
-        made = _object(kind) if top or _first_command(kind) is None else _reference(kind)
+        schema = _object(kind) if top or _first_command(kind) is None else _reference(kind)
     elif origin is Annotated:
-        made = {**_of(arguments[0]), **arguments[1].words}
+        schema = {**_build_schema(arguments[0]), **arguments[1].words}
     elif origin is NotRequired:
-        made = _of(arguments[0])
+        schema = _build_schema(arguments[0])
     elif origin is Literal:
-        made = {"const": arguments[0]} if len(arguments) == 1 else {"enum": list(arguments)}
+        schema = {"const": arguments[0]} if len(arguments) == 1 else {"enum": list(arguments)}
     elif origin in (Union, UnionType):
-        made = _union([_titled(each) for each in arguments])
+        schema = _union([_build_titled_schema(each) for each in arguments])
     elif origin in (list, tuple):
-        made = {"type": "array", "items": _of(arguments[0])}
+        schema = {"type": "array", "items": _build_schema(arguments[0])}
     elif origin is dict:
-        made = {"type": "object", "additionalProperties": _of(arguments[1])}
+        schema = {"type": "object", "additionalProperties": _build_schema(arguments[1])}
     else:
         raise TypeError(f"{kind!r} has no schema")
-    return made
+    return schema
 
 
-def _titled(kind: Any) -> dict[str, Any]:
+def _build_titled_schema(kind: Any) -> dict[str, Any]:
     """One member of a union, with the first line of its docstring as its title."""
-    made = _of(kind)
-    if is_typeddict(kind) and kind.__doc__ and "$ref" not in made:
-        made = {"title": kind.__doc__.partition("\n")[0].rstrip("."), **made}
-    return made
+    schema = _build_schema(kind)
+    if is_typeddict(kind) and kind.__doc__ and "$ref" not in schema:
+        schema = {"title": kind.__doc__.partition("\n")[0].rstrip("."), **schema}
+    return schema
 
 
 def _union(parts: list[dict[str, Any]]) -> dict[str, Any]:
@@ -134,7 +135,7 @@ def _object(kind: Any) -> dict[str, Any]:
     hints = get_type_hints(kind, include_extras=True)
     return {
         "type": "object",
-        "properties": {name: _of(each) for name, each in hints.items()},
+        "properties": {name: _build_schema(each) for name, each in hints.items()},
         # not `__required_keys__`: before Python 3.14 it ignores NotRequired in annotations that are strings
         "required": [name for name, each in hints.items() if get_origin(each) is not NotRequired],
         "additionalProperties": False,

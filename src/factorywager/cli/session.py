@@ -18,21 +18,21 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
-from ..model.ref import PROTECTION, VAULT, checked_name, describe_store, is_reserved
+from ..model.ref import PROTECTION, VAULT, describe_store, is_reserved, validate_name
 from ..model.settings import SERVICE, Settings, is_behind_broker
-from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOptions, ReadingOptions, RehearsedOptions
-from .output import shown
+from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
+from .output import escape_text
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..chain.links import ChangeLog, Link, Unlocker
+    from ..chain.links import ChangeLog, Middleware, Unlocker
     from ..formats.age.keys import PrivateKey
-    from ..offline import Offline
+    from ..offline import OfflineMiddleware
     from ..operations import Operations
     from ..project.project import Project
     from ..protection.keys import KeyRecord
-    from ..stores.choice import Choice
+    from ..stores.choice import StoreChoice
     from ..stores.registry import Registry
     from ..stores.store import Store
     from ..stores.vault.store import VaultStore
@@ -43,9 +43,23 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 # commands that only show their user what they read, or pass it to the user's programs
-_READ_OFFLINE: Final = ("get", "get-db", "get-token", "run", "mcp", "export", "env-file", "inject", "check", "explain")
+_OFFLINE_COMMANDS: Final = (
+    "get",
+    "get-db",
+    "get-token",
+    "run",
+    "mcp",
+    "export",
+    "env-file",
+    "inject",
+    "check",
+    "explain",
+)
 
-_KEYS: Final = {VAULT: "an encrypted vault", PROTECTION: "your protected secrets"}  # what each service's keys unlock
+_KEY_SERVICES: Final = {
+    VAULT: "an encrypted vault",
+    PROTECTION: "your protected secrets",
+}  # what each service's keys unlock
 
 
 class Session:
@@ -55,15 +69,15 @@ class Session:
         command: the command's name, as events have it.
         alone: whether the process ends with this run.
         purpose: the tool that the store is asked for (`Caller.purpose`); set before the first operation.
-        links: further links of the chain.
+        middleware: further links of the chain.
         new_services: the services of projects that this run is creating, whose manifests may not exist yet.
     """
 
-    links: Sequence[Link] = ()
+    middleware: Sequence[Middleware] = ()
 
     def __init__(self, command: str, options: CommonOptions, output: Output, *, alone: bool = False) -> None:
         self.command = command
-        self.alone = alone
+        self.ends_process = alone
         self.purpose: str | None = None
         self.new_services: set[str] = set()
         self.options = options
@@ -76,23 +90,23 @@ class Session:
             reason=options.reason if isinstance(options, ReadingOptions) else None,
         )
         self.interactive = self.settings.may_prompt
-        self._made: dict[Callable[[Session], Any], Any] = {}
+        self._resources: dict[Callable[[Session], Any], Any] = {}
 
     @property
     def service(self) -> str:
         """The service in which new entries are stored."""
-        return self.own[0]
+        return self.services[0]
 
     @property
-    def own(self) -> Sequence[str]:
+    def services(self) -> Sequence[str]:
         """The service that the user specified, or else the current project's services in order of precedence."""
-        return self._project_services or (checked_name(self.settings.service),)
+        return self._project_services or (validate_name(self.settings.service),)
 
     @property
-    def shared(self) -> str | None:
+    def shared_service(self) -> str | None:
         """In a project, the service that all projects share."""
         named = self.settings.service
-        return None if named in self.own else named
+        return None if named in self.services else named
 
     @property
     def in_project(self) -> bool:
@@ -126,14 +140,14 @@ class Session:
     def _project_services(self) -> Sequence[str]:
         if self.has_named_service:
             return ()
-        from ..project.folders import own_services
+        from ..project.folders import list_current_services
 
         def load() -> Project:
             from ..project.current import project
 
             return project(self)
 
-        return own_services(load)
+        return list_current_services(load)
 
     def tolerate_broken_manifest(self, names: Sequence[str] = ()) -> None:
         """For commands that only read: if the manifest cannot be loaded, use the shared service where that is safe."""
@@ -160,7 +174,7 @@ class Session:
     @property
     def dry_run(self) -> bool:
         """Whether nothing may be changed."""
-        return isinstance(self.options, RehearsedOptions) and self.options.dry_run
+        return isinstance(self.options, DryRunOptions) and self.options.dry_run
 
     @cached_property
     def providers(self) -> Registry:
@@ -180,24 +194,24 @@ class Session:
 
         KeyPrompt.ask, KeyPrompt.connect_plugin = ask_key_passphrase, connect_plugin
         KeyPrompt.ask_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
-        return PROVIDERS.replacing("vault", self.make_vault)
+        return PROVIDERS.with_factory("vault", self.make_vault)
 
     def make_vault(self, settings: Settings) -> VaultStore:
         """The vault, with a person to ask for its passphrase."""
         from ..stores.vault.store import VaultStore
 
         def passphrase() -> Secret:
-            from ..vault_admin.current import passphrase
+            from ..vault_admin.current import ask_passphrase
 
-            return passphrase(self)
+            return ask_passphrase(self)
 
-        def made(path: str) -> None:
-            from ..vault_admin.current import say_made
+        def on_created(path: str) -> None:
+            from ..vault_admin.current import report_created
 
-            say_made(self, vault, path)
+            report_created(self, vault, path)
 
         vault = VaultStore(passphrase=passphrase, settings=settings)
-        vault.on_created = made
+        vault.on_created = on_created
         return vault
 
     @cached_property
@@ -205,7 +219,7 @@ class Session:
         """The selected store, with this command's timeout and prompt settings."""
         return self.operations_on(self.providers.choice(self.settings))
 
-    def another(self, name: str) -> Operations:
+    def open_store(self, name: str) -> Operations:
         """Open the named store on a separate connection. The caller must close it."""
         return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
 
@@ -218,7 +232,7 @@ class Session:
         other.options.store = name
         return other
 
-    def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
+    def operations_on(self, store: Store | StoreChoice, name: str | None = None) -> Operations:
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
@@ -227,19 +241,19 @@ class Session:
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
-        links = (*self.links, self.changes, NewProjects(self._is_project_service))
-        if self.alone and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
-            from .memory_refusal import MemoryRefusal
+        links = (*self.middleware, self.changes, NewProjects(self._is_project_service))
+        if self.ends_process and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
+            from .memory_refusal import MemoryWriteGuard
 
-            links = (*links, MemoryRefusal())
+            links = (*links, MemoryWriteGuard())
         elif is_sandboxed():
-            from .sandbox_refusal import SandboxRefusal
+            from .sandbox_refusal import SandboxGuard
 
-            links = (SandboxRefusal(), *links)
+            links = (SandboxGuard(), *links)
         internal = isinstance(self.options, InternalOptions) and self.options.internal
         kind = Operations
         if self.dry_run:
-            from ..operations.rehearsal import Rehearsal as kind  # noqa: N813 - one of the two classes
+            from ..operations.rehearsal import DryRunOperations as kind  # noqa: N813 - one of the two classes
         return kind(
             store,
             links=links,
@@ -290,21 +304,21 @@ class Session:
         return ChangeLog()
 
     @cached_property
-    def _offline(self) -> Offline | None:
+    def _offline(self) -> OfflineMiddleware | None:
         """Offline copies of servers' values, if the user wants them; commands that may write do not read them."""
         seconds = self.settings.offline
         if seconds is None:
             return None
-        from ..offline import Offline
+        from ..offline import OfflineMiddleware
 
-        return Offline(seconds, serves=self.command in _READ_OFFLINE)
+        return OfflineMiddleware(seconds, serves=self.command in _OFFLINE_COMMANDS)
 
     @property
     def at_terminal(self) -> bool:
         """Whether the user can be prompted: prompts are allowed, and stdin and stderr are terminals."""
         return self.interactive and os.isatty(0) and os.isatty(2)
 
-    def stop_asking(self) -> None:
+    def disable_prompts(self) -> None:
         """Show no prompt from now on: the terminal is another program's."""
         from .terminal.prompts import Prompts
 
@@ -324,34 +338,36 @@ class Session:
         """
         if isinstance(self.options, ConfirmedOptions) and self.options.yes:
             return
-        opened = _KEYS.get(ref.service)
-        key = f"This may be the only key to {opened}. " if opened else ""
+        protected_data = _KEY_SERVICES.get(ref.service)
+        key = f"This may be the only key to {protected_data}. " if protected_data else ""
         if self.at_terminal:
             if not self.dry_run and not self.prompts.confirm(f"{key}{question}"):
                 raise self.operations.error(CanceledError, "nothing was changed", ref)
         elif key:
             raise self.operations.error(
                 ArgumentValueError,
-                f"this secret may be the only key to {opened}",
+                f"this secret may be the only key to {protected_data}",
                 ref,
                 hint="add --yes to change it anyway",
             )
 
     def may_confirm(self, ref: Ref) -> bool:
         """Whether `confirm` would do anything."""
-        return self.at_terminal or ref.service in _KEYS
+        return self.at_terminal or ref.service in _KEY_SERVICES
 
     def confirm_replacing(self, values: Mapping[Ref, Secret]) -> None:
         """Ask once, as `confirm` does, if any of these entries has a different value now."""
-        other = [ref for ref, value in values.items() if self.may_confirm(ref) and self._has_another(ref, value)]
+        other = [
+            ref for ref, value in values.items() if self.may_confirm(ref) and self._has_different_value(ref, value)
+        ]
         if other:
             have = "already has a different value" if len(other) == 1 else "already have different values"
             from ..entries.labels import label_secret
 
-            names = shown(", ".join(label_secret(self, ref) for ref in other))
+            names = escape_text(", ".join(label_secret(self, ref) for ref in other))
             self.confirm(other[0], f"{names} {have} in {describe_store(self.store)}. Replace?")
 
-    def _has_another(self, ref: Ref, value: Secret) -> bool:
+    def _has_different_value(self, ref: Ref, value: Secret) -> bool:
         try:
             now = self.run(self.operations.stored().get(ref))
         except (AmbiguousError, CorruptError):
@@ -432,7 +448,7 @@ class Session:
         return reference.ref
 
     @property
-    def parent(self) -> int:
+    def parent_pid(self) -> int:
         """The PID of the process that started this command."""
         return os.getppid()
 
@@ -440,7 +456,7 @@ class Session:
         """A deadline of ``--timeout`` seconds."""
         return Deadline(self.options.timeout)
 
-    def become(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
+    def exec_program(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
         """Replace this process with ``program``. Raises what `launch.replace` raises.
 
         Args:
@@ -450,14 +466,14 @@ class Session:
 
         replace(program)
 
-    def once(self, make: Callable[[Session], T]) -> T:
+    def get_cached(self, make: Callable[[Session], T]) -> T:
         """Return ``make(self)``, created once per command.
 
         If it has a ``close`` method, it is closed with the session.
         """
-        if make not in self._made:
-            self._made[make] = make(self)
-        return cast("T", self._made[make])
+        if make not in self._resources:
+            self._resources[make] = make(self)
+        return cast("T", self._resources[make])
 
     run = staticmethod(blocking.run)
 
@@ -465,11 +481,11 @@ class Session:
         """Report other copies of the secrets that this command changed, and close everything that was opened."""
         try:
             if "changes" in self.__dict__ and self.changes.entries:
-                self._follow_changes()
+                self._report_changes()
         finally:
-            for made in reversed(self._made.values()):
-                if hasattr(made, "close"):
-                    made.close()
+            for resource in reversed(self._resources.values()):
+                if hasattr(resource, "close"):
+                    resource.close()
             if "operations" in self.__dict__:
                 self.operations.close()
             if "providers" in self.__dict__:
@@ -477,7 +493,7 @@ class Session:
 
                 KeyPrompt.ask = KeyPrompt.ask_code = KeyPrompt.connect_plugin = None
 
-    def _follow_changes(self) -> None:
+    def _report_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}
         if not self.dry_run and any(changed.values()):
             from ..backup.deletions import record_deletions
@@ -488,6 +504,6 @@ class Session:
         except FactoryWagerError:  # a broken manifest, which this command did not need
             return
         if may_have_copies:
-            from ..project.other_copies import name_other_copies
+            from ..project.other_copies import report_other_copies
 
-            name_other_copies(self, changed)
+            report_other_copies(self, changed)

@@ -6,25 +6,25 @@ import contextlib
 from typing import TYPE_CHECKING, overload
 
 from ..errors import ArgumentValueError
-from ..model.span import UNITS, seconds_of
+from ..model.span import UNITS, parse_duration
 
 if TYPE_CHECKING:
     from datetime import datetime
 
 
-def span(text: str) -> int:
+def parse_duration_option(text: str) -> int:
     """Parse a duration such as ``90s``, ``15m``, ``8h``, ``2d`` or ``6w`` into seconds.
 
     Raises:
         ArgumentValueError: the text is not a span.
     """
-    seconds = seconds_of(text)
+    seconds = parse_duration(text)
     if not seconds:
         raise ArgumentValueError("expected a duration such as 90s, 15m, 8h, 2d or 6w")
     return seconds
 
 
-def after_now(text: str) -> datetime:
+def parse_future_time(text: str) -> datetime:
     """Parse a duration from now, a date, or a date and time, and return it in UTC.
 
     A time without a time zone is local time.
@@ -34,13 +34,13 @@ def after_now(text: str) -> datetime:
     """
     from datetime import UTC, datetime
 
-    moment = _moment(text, 1)
+    moment = _parse_time(text, 1)
     if moment <= datetime.now(UTC):
         raise ArgumentValueError("expected a time in the future")
     return moment
 
 
-def before_now(text: str) -> float:
+def parse_past_time(text: str) -> float:
     """Parse a duration before now, a date, or a date and time, and return it as a Unix timestamp.
 
     Raises:
@@ -48,29 +48,29 @@ def before_now(text: str) -> float:
     """
     from datetime import UTC, datetime
 
-    moment = _moment(text, -1)
+    moment = _parse_time(text, -1)
     if moment > datetime.now(UTC):
         raise ArgumentValueError("expected a time in the past")
     return moment.timestamp()
 
 
 @overload
-def iso(moment: datetime) -> str: ...
+def format_iso(moment: datetime) -> str: ...
 @overload
-def iso(moment: datetime | None) -> str | None: ...
-def iso(moment: datetime | None) -> str | None:
+def format_iso(moment: datetime | None) -> str | None: ...
+def format_iso(moment: datetime | None) -> str | None:
     """A moment as JSON documents have it: ISO 8601, to the second."""
     return None if moment is None else moment.isoformat(timespec="seconds")
 
 
-def iso_of(seconds: float) -> str:
+def format_iso_seconds(seconds: float) -> str:
     """The same for seconds since 1970, in UTC."""
     from datetime import UTC, datetime
 
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
 
 
-def local(moment: datetime | None, *, seconds: bool = False) -> str:
+def format_local(moment: datetime | None, *, seconds: bool = False) -> str:
     """A moment as tables show it, in this computer's time zone; ``-`` for none."""
     if moment is None:
         return "-"
@@ -79,7 +79,7 @@ def local(moment: datetime | None, *, seconds: bool = False) -> str:
     return f"{moment:%Y-%m-%d %H:%M:%S}" if seconds else f"{moment:%Y-%m-%d %H:%M}"
 
 
-def age(moment: datetime | None, now: datetime | None = None) -> str:
+def format_age(moment: datetime | None, now: datetime | None = None) -> str:
     """The time since a moment, in its largest unit: ``12d``; ``-`` for none."""
     if moment is None:
         return "-"
@@ -90,11 +90,11 @@ def age(moment: datetime | None, now: datetime | None = None) -> str:
     return f"{seconds // UNITS[unit]}{unit}"
 
 
-def _moment(text: str, sign: int) -> datetime:
+def _parse_time(text: str, sign: int) -> datetime:
     from datetime import UTC, datetime, timedelta
 
     try:
-        if seconds := seconds_of(text):
+        if seconds := parse_duration(text):
             return datetime.now(UTC) + sign * timedelta(seconds=seconds)
         return datetime.fromisoformat(text).astimezone(UTC)
     except (ValueError, OverflowError):

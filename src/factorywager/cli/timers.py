@@ -7,14 +7,14 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from ..errors import UnavailableError
-from ..transports.timers import AUTO, Timer, has_scheduler, is_installed
+from ..transports.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
 from ..vault_admin import current as vault_admin
 from .results import Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .options import RehearsedOptions
+    from .options import DryRunOptions
     from .results import D
     from .session import Session
 
@@ -43,7 +43,7 @@ def choose_scheduler(kind: str) -> str:
 
 
 def install(
-    session: Session, timer: Timer, requested: str, options: RehearsedOptions, document: Callable[[str], D]
+    session: Session, timer: ScheduledCommand, requested: str, options: DryRunOptions, document: Callable[[str], D]
 ) -> Result[D]:
     """Write or print the timer's definition, and say how to activate it.
 
@@ -67,12 +67,12 @@ def install(
         text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'
         step = "run the `schtasks` command above to start the timer"
     else:
-        definition = timer.text_for(kind)
+        definition = timer.render(kind)
         if not is_here:
             session.output.warning(f"{kind} is not available on this system, so the timer cannot run here")
         note = f"nothing was installed; {_explain_activation(kind, timer.name)}" if is_here else "nothing was installed"
         return Result(lambda: document(definition), text=definition, note=note)
-    note = f"{options.done('wrote', 'write')} {path} without activating it"
+    note = f"{options.tense('wrote', 'write')} {path} without activating it"
     if not is_here:
         note += "; the timer cannot run until systemd is running"
     note += "" if options.dry_run else f"; {step}"
@@ -90,7 +90,7 @@ def _load_agent(path: str) -> str:
     return f"`launchctl bootstrap gui/$(id -u) {path}`"
 
 
-def warn_of_passphrase(session: Session) -> None:
+def warn_if_passphrase_needed(session: Session) -> None:
     """Warn that the timer could not open the vault, because no user sees the errors of the timer itself."""
     if session.store != "vault" or session.settings.vault_passphrase_file:
         return

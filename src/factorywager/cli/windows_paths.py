@@ -9,14 +9,14 @@ from ..errors import NotFoundError
 from ..model.home import user_home
 
 if TYPE_CHECKING:
-    from .options import Field
+    from .options import OptionField
 
 # A field takes a path if its help calls the value by one of these names.
 _PATHS: Final = frozenset({"PATH", "PATHS", "FILE", "FILES", "DIRECTORY", "TEMPLATE"})
 _KEY: Final = "KEY"  # a public key or a file of them; a key's comment may contain a wildcard
 
 
-def expand_argument(field: Field, text: str) -> list[str]:
+def expand_argument(field: OptionField, text: str) -> list[str]:
     """The values that one word stands for: ``~`` is expanded in any path, wildcards where several paths are allowed.
 
     Raises:

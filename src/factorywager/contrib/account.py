@@ -93,13 +93,13 @@ class Account:
         """Log in with a token and save it in the system's credential store."""
         with self._session("login") as session:
             try:
-                secret = _typed(session)
+                secret = _read_token(session)
             except ArgumentValueError as error:
                 error.hint = None  # which speaks of entries, and the user knows a token
                 raise
             except KeyboardInterrupt as error:  # no traceback for a user who changes their mind
                 error.__dict__[_LINE] = ""
-                _show_lines()
+                _install_excepthook()
                 raise
             try:
                 user = self._identify(secret.reveal())
@@ -116,10 +116,10 @@ class Account:
 
     def whoami(self) -> None:
         """Show who is logged in."""
-        from ..cli.output import shown
+        from ..cli.output import escape_text
 
         with exits():
-            sys.stdout.write(f"{shown(self._identify(self.token()))}\n")
+            sys.stdout.write(f"{escape_text(self._identify(self.token()))}\n")
 
     def _identify(self, token: str) -> str:
         try:
@@ -127,7 +127,7 @@ class Account:
         except FactoryWagerError:
             raise
         except Exception as error:
-            _end_with_a_line(error, token)
+            _mark_as_one_line(error, token)
             raise
 
     @contextmanager
@@ -156,7 +156,7 @@ class Account:
                 session.close()
 
 
-def _end_with_a_line(error: Exception, token: str) -> None:
+def _mark_as_one_line(error: Exception, token: str) -> None:
     """Have Python show this exception as a line, without the token, if it is not caught.
 
     It stays the exception that it is: Click shows its own, and the program may expect others.
@@ -165,20 +165,20 @@ def _end_with_a_line(error: Exception, token: str) -> None:
 
     text = Redactor({"token": token}).text(str(error))
     error.__dict__[_LINE] = text if " " in text else f"{type(error).__name__}: {text}".removesuffix(": ")
-    _show_lines()
+    _install_excepthook()
 
 
 @cache
-def _show_lines() -> None:
+def _install_excepthook() -> None:
     """Install the hook that does it, once in a process; it holds neither exceptions nor tokens."""
     before = sys.excepthook
 
     def show(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
-        from ..cli.main import debugging
+        from ..cli.main import is_debugging
         from ..cli.output import Output
 
         line = error.__dict__.get(_LINE)
-        if line is None or debugging():
+        if line is None or is_debugging():
             before(kind, error, traceback)
         elif line:
             Output().failure(line, None)
@@ -186,7 +186,7 @@ def _show_lines() -> None:
     sys.excepthook = show
 
 
-def _typed(session: Session) -> Secret:
+def _read_token(session: Session) -> Secret:
     """A token from a hidden prompt, or from standard input if it is not a terminal."""
     from ..cli.terminal.secret_input import read_secret
     from ..model.storable import require_storable

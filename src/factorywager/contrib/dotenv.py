@@ -22,8 +22,8 @@ from dotenv import find_dotenv, main
 from ..errors import FactoryWagerError
 from ..model.reference import is_reference
 from ..model.settings import DELIVERED, HOOK_STATE
-from ..project.dotenv.layout import LONGEST
-from ..transports.files.reading import read_found
+from ..project.dotenv.layout import MAX_DOTENV_BYTES
+from ..transports.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     import builtins
@@ -98,11 +98,11 @@ class _DotEnv(main.DotEnv):
     @cached_property
     def _replaceable(self) -> set[str]:
         """The variables that `fw` has set, and not the caller."""
-        from ..project.inheritance import Inheritance
+        from ..project.inheritance import InheritedEnvironment
 
         if self._resolver is not None:
             return self._resolver.inheritance.replaceable
-        found = Inheritance(os.environ)
+        found = InheritedEnvironment(os.environ)
         return found.replaceable - found.reusable.keys()
 
     @cached_property
@@ -112,7 +112,7 @@ class _DotEnv(main.DotEnv):
     @cached_property
     def _raw(self) -> bytes:
         with suppress(OSError):  # python-dotenv reports it, or reads a stream
-            return read_found(os.path.realpath(self.dotenv_path or ""), LONGEST)
+            return read_regular_file(os.path.realpath(self.dotenv_path or ""), MAX_DOTENV_BYTES)
         return b""
 
     @cached_property
@@ -121,10 +121,10 @@ class _DotEnv(main.DotEnv):
             return {}
         from ..api.project import read_imported
         from ..flow import blocking
-        from ..formats.dotenv import commented_references
+        from ..formats.dotenv import find_commented_references
 
         taken = {name for name, _ in super().parse()} | (set() if self.override else {*os.environ} - self._replaceable)
-        commented = [each.key for each in commented_references(self._raw) if each.key not in taken]
+        commented = [each.key for each in find_commented_references(self._raw) if each.key not in taken]
         return blocking.run(read_imported(os.fspath(self.dotenv_path or ""), commented))
 
     @cached_property
@@ -137,7 +137,7 @@ class _DotEnv(main.DotEnv):
         }
         if any(b"op://" in value for value in wanted.values()):
             _warn_of_op(wanted)
-        for name, value in _followed(wanted).items():
+        for name, value in _resolve_references(wanted).items():
             values[os.fsdecode(name)] = os.fsdecode(value)
         return values
 
@@ -150,22 +150,22 @@ def _warn_of_op(variables: dict[bytes, bytes]) -> None:
         warn(f"{describe_unresolved(names, 'the .env file')}; run `fw import`, or use `op run`", BestPracticeWarning)
 
 
-def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
+def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
     from ..flow import blocking
     from ..model.settings import is_behind_broker, may_prompt
     from ..operations import Operations, make_unlocker
-    from ..running.references import references, resolved
-    from ..stores.registry import late_store
+    from ..running.references import find_references, resolve_references
+    from ..stores.registry import open_store_lazily
 
-    wanted = references(variables, "the .env file")
+    wanted = find_references(variables, "the .env file")
     if not wanted:
         return {}
     if is_behind_broker():  # the placeholders, or nothing
         return {name: os.fsencode(os.environ.get(os.fsdecode(name), "")) for name in wanted}
-    operations = Operations(late_store(), interactive=may_prompt(), unlocker=make_unlocker(may_ask=may_prompt()))
+    operations = Operations(open_store_lazily(), interactive=may_prompt(), unlocker=make_unlocker(may_ask=may_prompt()))
     try:
-        return blocking.run(resolved(operations, wanted))
+        return blocking.run(resolve_references(operations, wanted))
     finally:
         operations.close()
 

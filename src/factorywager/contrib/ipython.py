@@ -25,11 +25,11 @@ def load_ipython_extension(shell: Any) -> None:
     redactor = Redactor({})
     kernel = getattr(shell, "kernel", None)
     if kernel is not None:
-        kernel.session.pack = _without_values(kernel.session.pack, redactor)
-    shell.register_magic_function(_Secrets(shell, redactor).magic, "line", "secrets")
+        kernel.session.pack = _wrap_packer(kernel.session.pack, redactor)
+    shell.register_magic_function(_SecretsMagic(shell, redactor).magic, "line", "secrets")
 
 
-def _without_values(pack: Callable[[Any], bytes], redactor: Redactor) -> Callable[[Any], bytes]:
+def _wrap_packer(pack: Callable[[Any], bytes], redactor: Redactor) -> Callable[[Any], bytes]:
     """The serializer of the kernel's messages, with masked values."""
     return lambda message: pack(redactor.within(message))
 
@@ -39,7 +39,7 @@ class _Parser(ArgumentParser):
         raise UsageError(message)
 
 
-class _Secrets:
+class _SecretsMagic:
     def __init__(self, shell: Any, redactor: Redactor) -> None:
         self._shell = shell
         self._redactor = redactor
@@ -56,7 +56,7 @@ class _Secrets:
         """
         said = self._parser.parse_args(line.split())
         try:
-            values, hidden = _values(said.names, said.service)
+            values, hidden = _load_values(said.names, said.service)
         except FactoryWagerError as error:
             raise UsageError(f"{error} ({error.hint})" if error.hint else str(error)) from None
         self._redactor.add(hidden)
@@ -70,7 +70,7 @@ class _Secrets:
             self._shell.push({re.sub(r"\W", "_", name): value for name, value in values.items()})
 
 
-def _values(names: list[str], service: str | None) -> tuple[dict[str, str], dict[str, str]]:
+def _load_values(names: list[str], service: str | None) -> tuple[dict[str, str], dict[str, str]]:
     """The values of these names, and those of them that are hidden.
 
     Raises:

@@ -23,7 +23,7 @@ T = TypeVar("T")
 # python-keyring loads every installed backend.  It puts those above zero into a chain that then serves in the place of
 # the system's own, and takes `fail.Keyring`, which has zero, where there is none.  Installing this package
 # must do neither.
-_ONLY_BY_NAME: Final = -0.5
+_OPT_IN_PRIORITY: Final = -0.5
 
 
 class Keyring(KeyringBackend):
@@ -35,7 +35,7 @@ class Keyring(KeyringBackend):
     .. versionadded:: 1.4
     """
 
-    priority = _ONLY_BY_NAME
+    priority = _OPT_IN_PRIORITY
     store: str | None = None
 
     _opened: tuple[str | None, Passwords] | None = None
@@ -72,12 +72,12 @@ class Keyring(KeyringBackend):
             PasswordSetError: the password could not be stored.
         """
         from ..api.arguments import read_text
-        from ..flow.blocking import forget
+        from ..flow.blocking import scrub_error
 
         try:
             secret = read_text(password)
         except FactoryWagerError as error:
-            forget(error)
+            scrub_error(error)
             raise PasswordSetError(str(error)) from None
         finally:
             password = ""  # what is passed as `str` must not be in an error's frames
@@ -99,7 +99,7 @@ class Keyring(KeyringBackend):
             try:
                 self._opened = self.store, Passwords.in_store(self.store)
             except FactoryWagerError as error:
-                raise InitError(_said(error)) from None
+                raise InitError(_format_error(error)) from None
         return self._opened[1]
 
     @staticmethod
@@ -109,13 +109,13 @@ class Keyring(KeyringBackend):
         try:
             return blocking.run(flow)
         except AccessError as error:
-            raise (KeyringLocked if otherwise is KeyringError else otherwise)(_said(error)) from error
+            raise (KeyringLocked if otherwise is KeyringError else otherwise)(_format_error(error)) from error
         except UnavailableError as error:
-            raise (InitError if otherwise is KeyringError else otherwise)(_said(error)) from error
+            raise (InitError if otherwise is KeyringError else otherwise)(_format_error(error)) from error
         except FactoryWagerError as error:
-            raise otherwise(_said(error)) from error
+            raise otherwise(_format_error(error)) from error
 
 
-def _said(error: FactoryWagerError) -> str:
+def _format_error(error: FactoryWagerError) -> str:
     """The error in one line, because callers print nothing else."""
     return f"{error} ({error.hint})" if error.hint else str(error)

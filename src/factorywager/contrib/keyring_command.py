@@ -46,13 +46,13 @@ def _run(argv: Sequence[str], output: Output, alone: bool) -> int:
 
 
 def _answer(argv: Sequence[str]) -> int:
-    from ..cli.options import Declared, argument, option, optional
+    from ..cli.options import BaseOptions, argument, option, optional
     from ..cli.output import write
-    from ..cli.reader import HelpWanted, read
+    from ..cli.reader import HelpRequested, parse_options
     from ..errors import ArgumentValueError, StoreError
     from ..tools.passwords import Passwords
 
-    class Options(Declared):
+    class Options(BaseOptions):
         mode: str = option("--mode", "MODE", "", choices=("password", "creds"), default="password")
         output: str = option("--output", "FORMAT", "", choices=("plain", "json"), default="plain")
         verb: str = argument("VERB", "", choices=("get", "set", "del"))
@@ -60,8 +60,8 @@ def _answer(argv: Sequence[str]) -> int:
         user: str | None = optional("USER", "")
 
     try:
-        options = read(Options, argv, "factorywager-keyring")
-    except HelpWanted:
+        options = parse_options(Options, argv, "factorywager-keyring")
+    except HelpRequested:
         write(_USAGE)
         return 0
     passwords = Passwords.in_store()
@@ -75,11 +75,11 @@ def _answer(argv: Sequence[str]) -> int:
         act = _store if options.verb == "set" else _remove
         return act(passwords, options.service, options.user)
     except StoreError as error:
-        from ..detection.login import without_login
-        from ..tools.helpers.failures import remember
+        from ..detection.login import strip_login
+        from ..tools.helpers.failures import record_failure
 
-        remember("keyring", options.service, error)  # pip and uv go on without a password, and report nothing
-        error.service = error.service and without_login(error.service)
+        record_failure("keyring", options.service, error)  # pip and uv go on without a password, and report nothing
+        error.service = error.service and strip_login(error.service)
         raise
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from ..model import Secret
 from .redaction import Redactor, project_values
-from .redaction.records import with_exception, without_values
+from .redaction.records import redact_record, resolve_exc_info
 
 
 def guard(values: Mapping[str, str | Secret] | None = None) -> None:
@@ -57,10 +57,10 @@ class RedactingFilter(logging.Filter):
 
     def filter(self, record: logging.LogRecord) -> Any:
         """The record, without values."""
-        clean = without_values(self._redactor, record)
+        clean = redact_record(self._redactor, record)
         if clean is record or sys.version_info >= (3, 12):
             return clean
-        handler = _handler()
+        handler = _find_calling_handler()
         if handler is None:
             vars(record).update(vars(clean))
             return record
@@ -75,7 +75,7 @@ class RedactingFilter(logging.Filter):
         return False
 
 
-def _handler() -> logging.Handler | None:
+def _find_calling_handler() -> logging.Handler | None:
     """The handler that applies its filters right now, if it is one that Python 3.11's `Handler.handle` serves.
 
     That takes no other record from a filter, as it does from 3.12 on.  So the filter gives the handler its copy.
@@ -109,4 +109,4 @@ class RedactingProcessor:
         self._redactor = Redactor(values)
 
     def __call__(self, logger: Any, method_name: str, event: Any) -> Any:
-        return self._redactor.within(with_exception(event))
+        return self._redactor.within(resolve_exc_info(event))

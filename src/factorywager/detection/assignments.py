@@ -13,12 +13,12 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from .heuristics import Look, look
-from .names import named
-from .spelling import is_spelled
+from .heuristics import Appearance, classify_value
+from .names import classify_name
+from .spelling import is_wordlike
 
-_LONGEST_NAME: Final = 81
-_IN_NAMES: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
+_MAX_NAME_LENGTH: Final = 81
+_NAME_CHARACTERS: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
 _WORDS: Final = "pass|pwd|secret|token|key|auth|cred|salt|jwt|cookie|seed|dsn|psk|webhook|kennwort|senha|contrasena"
 # Possible names of secrets, each with the character after it; for the engine and for `re`.
@@ -26,7 +26,7 @@ NAMES: Final = (
     f"(?i)(?:{_WORDS})[a-z0-9_.-]*[^a-z0-9_.-]",
     "(?:[_.-]p(?:at|w)|P(?:at|w|AT|W))(?:[0-9_.-][A-Za-z0-9_.-]*)?[^A-Za-z0-9_.-]",
 )
-_TELLING: Final = tuple(re.compile(each.encode()) for each in NAMES)
+_NAME_PATTERNS: Final = tuple(re.compile(each.encode()) for each in NAMES)
 _ANY_WORD: Final = re.compile(f"{_WORDS}|pat|pw".encode())
 _REST: Final = re.compile(rb"[A-Za-z0-9_.-]*+")
 _BEGINNING: Final = re.compile(rb"(?<![A-Za-z0-9_])[A-Za-z_]")
@@ -36,7 +36,7 @@ _TYPE: Final = (  # no colon follows a type, but one follows `arn`, `vault` and 
     rb"(?::[ \t]?[&A-Za-z][A-Za-z?&<>., ]{0,24}?(?![ \t]{0,12}:(?!:{0,2}=))"
     rb"|[ \t](?!hash\b|name\b|length\b)[a-z]{3,10})?"
 )
-_LINK: Final = (
+_SEPARATOR: Final = (
     rb"(?:"
     rb"(?P<closed>\\{0,3}[\"'`]|\]|)[\])]{0,2}[ \t]{0,12}(?:"
     + _TYPE
@@ -52,27 +52,31 @@ _LINK: Final = (
 )
 _SCHEME: Final = rb"(?:(?i:bearer|basic|token|apikey|api-key|splunk|sso-key)[ \t]{1,3})?"
 # Within a long value: of a file in base64, the beginning is enough.
-_LONGER: Final = rb"(?<=[A-Za-z0-9+/]{20})(?=[A-Za-z0-9+/=])"
+_VALUE_CONTINUES: Final = rb"(?<=[A-Za-z0-9+/]{20})(?=[A-Za-z0-9+/=])"
 _VALUE: Final = (
     rb"(?:[bruBRU@]{0,2}+(?:"
-    rb"\\{1,3}\"" + _SCHEME + rb"(?P<escaped>[^\s\"\\]{6,400}+)(?:\\{1,3}\"|" + _LONGER + rb")"
-    rb"|\"" + _SCHEME + rb"(?P<double>[^\s\"]{6,400}+)(?:\"|" + _LONGER + rb")"
-    rb"|'" + _SCHEME + rb"(?P<single>[^\s']{6,400}+)(?:'|" + _LONGER + rb")"
-    rb"|`" + _SCHEME + rb"(?P<back>[^\s`]{6,400}+)(?:`|" + _LONGER + rb"))"
-    rb"|" + _SCHEME + rb"(?P<bare>[^\s\"'`<>(){}\[\],;\\]{6,400}+)(?P<stop>[\s\"'`<>),;\]}\\]|\Z|" + _LONGER + rb"))"
+    rb"\\{1,3}\"" + _SCHEME + rb"(?P<escaped>[^\s\"\\]{6,400}+)(?:\\{1,3}\"|" + _VALUE_CONTINUES + rb")"
+    rb"|\"" + _SCHEME + rb"(?P<double>[^\s\"]{6,400}+)(?:\"|" + _VALUE_CONTINUES + rb")"
+    rb"|'" + _SCHEME + rb"(?P<single>[^\s']{6,400}+)(?:'|" + _VALUE_CONTINUES + rb")"
+    rb"|`" + _SCHEME + rb"(?P<back>[^\s`]{6,400}+)(?:`|" + _VALUE_CONTINUES + rb"))"
+    rb"|"
+    + _SCHEME
+    + rb"(?P<bare>[^\s\"'`<>(){}\[\],;\\]{6,400}+)(?P<stop>[\s\"'`<>),;\]}\\]|\Z|"
+    + _VALUE_CONTINUES
+    + rb"))"
 )
-_ASSIGNED: Final = re.compile(_LINK + _VALUE)
+_ASSIGNED: Final = re.compile(_SEPARATOR + _VALUE)
 # A line of an environment file may hold anything up to its end.
 _VARIABLE: Final = re.compile(rb"[A-Z][A-Z0-9_]{2,60}")
 _BEFORE_A_VARIABLE: Final = re.compile(rb"(?:\A|\n)[ \t]{0,8}(?:export |ENV |ARG )?\Z")
 _LONGEST_BEFORE: Final = 16
-_LINE: Final = re.compile(rb"(?m)=(?P<whole>[^\s\"'`$(][^\s\"'`]{5,400}+)(?:[ \t]?\r?$|" + _LONGER + rb")")
+_LINE: Final = re.compile(rb"(?m)=(?P<whole>[^\s\"'`$(][^\s\"'`]{5,400}+)(?:[ \t]?\r?$|" + _VALUE_CONTINUES + rb")")
 _ATTRIBUTE: Final = re.compile(  # of an object
     rb"(?:self|this|cls)(?:\.[A-Za-z_]\w*)+|[A-Za-z_]\w*(?:\.[A-Za-z_]\w*){0,8}\.[A-Za-z_]{1,40}[0-9]?"
 )
 _BEFORE_AN_ARGUMENT: Final = re.compile(rb"(?:--|\bENV |\bARG |\bsetenv |\bset )\Z")
 _BEFORE_A_PARAMETER: Final = re.compile(rb"[A-Za-z0-9_]\([ \t]{0,2}[brBR]?[\"'`]\Z")
-_OF_SETTINGS: Final = re.compile(rb"(?i)(?:get|set|put|env|property|header|default)[a-z]{0,12}\([ \t]{0,2}.?[\"'`]\Z")
+_SETTINGS_CALL: Final = re.compile(rb"(?i)(?:get|set|put|env|property|header|default)[a-z]{0,12}\([ \t]{0,2}.?[\"'`]\Z")
 _NEXT_PARAMETER: Final = re.compile(rb"&(?:amp;)?[A-Za-z_][A-Za-z0-9_.-]*=")
 
 
@@ -93,7 +97,7 @@ class Assignment(NamedTuple):
     settled: bool
 
 
-def ends_of_names(data: bytes) -> Iterator[int]:
+def find_name_ends(data: bytes) -> Iterator[int]:
     """The positions where the engine would find `NAMES`, and more."""
     end = 0
     for found in _ANY_WORD.finditer(data.lower()):
@@ -102,16 +106,16 @@ def ends_of_names(data: bytes) -> Iterator[int]:
             yield end
 
 
-def run_before(data: bytes, end: int) -> bytes:
+def get_word_before(data: bytes, end: int) -> bytes:
     """The run of name characters that ends at a position; one too many if the name is too long."""
-    text = data[end - _LONGEST_NAME - 1 if end > _LONGEST_NAME else 0 : end]
-    return text[len(text.rstrip(_IN_NAMES)) :]
+    text = data[end - _MAX_NAME_LENGTH - 1 if end > _MAX_NAME_LENGTH else 0 : end]
+    return text[len(text.rstrip(_NAME_CHARACTERS)) :]
 
 
-def name_in(run: bytes) -> str | None:
+def extract_secret_name(run: bytes) -> str | None:
     """The name at the end of such a run; ``None`` if it is not one of `NAMES`."""
-    found = _BEGINNING.search(run, len(run) > _LONGEST_NAME)
-    if found is None or not any(each.search(run + b" ", found.start()) for each in _TELLING):
+    found = _BEGINNING.search(run, len(run) > _MAX_NAME_LENGTH)
+    if found is None or not any(each.search(run + b" ", found.start()) for each in _NAME_PATTERNS):
         return None
     return run[found.start() :].decode()
 
@@ -121,33 +125,33 @@ def is_assigned(data: bytes, end: int) -> bool:
     return _ASSIGNED.match(data, end) is not None or _LINE.match(data, end) is not None
 
 
-def assignment(data: bytes, name: str, end: int) -> Assignment | None:
+def parse_assignment(data: bytes, name: str, end: int) -> Assignment | None:
     """The value assigned to the name that ends at a position; ``None`` if there is none."""
     begin = end - len(name)
     if data[end : end + 1] == b"=" and _VARIABLE.fullmatch(data, begin, end):
         found = _LINE.match(data, end)
         if found is not None and _BEFORE_A_VARIABLE.search(data[max(0, begin - _LONGEST_BEFORE) : begin]):
-            return _read(name, found, "whole", settled=True)
+            return _make_assignment(name, found, "whole", settled=True)
     found = _ASSIGNED.match(data, end)
     if found is None:
         return None
     before = data[max(0, begin - 32) : begin]
     bare = found["bare"]
-    if not _fits(found, before) or (bare is not None and _ATTRIBUTE.fullmatch(bare)):
+    if not _fits_context(found, before) or (bare is not None and _ATTRIBUTE.fullmatch(bare)):
         return None
     settled = found["space"] is None and found["comma"] is None
     if not settled:
-        as_setting = _BEFORE_AN_ARGUMENT if found["comma"] is None else _OF_SETTINGS
+        as_setting = _BEFORE_AN_ARGUMENT if found["comma"] is None else _SETTINGS_CALL
         settled = as_setting.search(before) is not None
-    return _read(name, found, found.lastgroup or "" if bare is None else "bare", settled=settled)
+    return _make_assignment(name, found, found.lastgroup or "" if bare is None else "bare", settled=settled)
 
 
-def _read(name: str, found: re.Match[bytes], group: str, *, settled: bool) -> Assignment | None:
+def _make_assignment(name: str, found: re.Match[bytes], group: str, *, settled: bool) -> Assignment | None:
     value = found[group]
     if group != "whole":
         value = value.partition(b"\0")[0]  # programs hold strings one after the other
     if group == "bare":
-        value = _bare(value)
+        value = _trim_bare_value(value)
     try:
         text = value.decode()
     except UnicodeDecodeError:
@@ -156,7 +160,7 @@ def _read(name: str, found: re.Match[bytes], group: str, *, settled: bool) -> As
     return Assignment(name, text, begin, begin + len(value), group not in ("bare", "whole"), settled)
 
 
-def _fits(found: re.Match[bytes], before: bytes) -> bool:
+def _fits_context(found: re.Match[bytes], before: bytes) -> bool:
     """Whether the text around name and value fits the sign between them."""
     if before.endswith((b".svg?", b".png?")):
         return False  # a badge
@@ -169,7 +173,7 @@ def _fits(found: re.Match[bytes], before: bytes) -> bool:
     return found["sign"] is not None or found["stop"] != b")"
 
 
-def _bare(value: bytes) -> bytes:
+def _trim_bare_value(value: bytes) -> bytes:
     """A value without marks around it, as far as it belongs to the name."""
     parameter = _NEXT_PARAMETER.search(value)
     value = (value if parameter is None else value[: parameter.start()]).rstrip(b":")
@@ -177,9 +181,9 @@ def _bare(value: bytes) -> bytes:
     return value[:-1] if ends_sentence else value
 
 
-_LONGEST_BEHIND: Final = 5000  # bytes behind a name
-_LONGEST_LINE: Final = 900
-_MOST_WORDS: Final = 7  # between a name and its value, on one line
+_MAX_LOOKAHEAD: Final = 5000  # bytes behind a name
+_MAX_LINE_LENGTH: Final = 900
+_MAX_WORDS: Final = 7  # between a name and its value, on one line
 _QUOTED_VALUE: Final = (
     rb"[bBrRuU@]?\\{0,3}(?:\"(?P<double>[^\s\"\\]{6,4000})\\{0,3}\"|'(?P<single>[^\s'\\]{6,4000})\\{0,3}'"
     rb"|`(?P<back>[^\s`]{6,4000})`)"
@@ -230,7 +234,7 @@ _NEXT_LINE: Final = re.compile(rb":?[ \t]{0,4}\r?\n[ \t]{0,8}(?P<bare>[A-Za-z0-9
 _DESCRIBED: Final = re.compile(rb"\]|\r?\n|[\"']?\s{0,3}:?\s{0,3}\{|:[ \t]{0,4}\r?\n|[\"'>]|</|\(\s?[bB]?\\{0,3}[\"'`]")
 _OPAQUE: Final = re.compile(r"[A-Za-z0-9+!@#$%^&_-][A-Za-z0-9+/!@#$%^&*._~-]{8,400}={0,2}")
 # Names of values that are no secrets: checksums, ciphertext, parts of requests.
-_OTHERS: Final = re.compile(
+_NON_SECRET_NAMES: Final = re.compile(
     r"(?i)h1|sha-?[0-9]{0,3}|md5|enc|aes.*|c?nonce|response|integrity|protection|https?|data|iv|tag|.*hash.*|.*[cx]srf.*"
 )
 # Ordinary words, which any text may follow.
@@ -244,12 +248,12 @@ _SALTS: Final = re.compile(r"(?i)(?:salt|seed)\Z")
 _PASSWORDS: Final = re.compile(r"(?i)pass|pwd|secret|psk|kennwort|senha|contrasena")
 
 
-def may_be_behind(data: bytes, end: int) -> bool:
+def may_precede_secret(data: bytes, end: int) -> bool:
     """Whether the name that ends there is worth judging."""
     return _CANDIDATE.match(data, end) is not None or _DESCRIBED.match(data, end) is not None
 
 
-def behind(name: str, data: bytes, end: int) -> tuple[int, int] | None:
+def find_secret_after(name: str, data: bytes, end: int) -> tuple[int, int] | None:
     """Return the span of the secret that follows a secret-like name, or ``None``.
 
     Args:
@@ -257,21 +261,21 @@ def behind(name: str, data: bytes, end: int) -> tuple[int, int] | None:
     """
     before = data[end - len(name) - 1 : end - len(name)]
     encoded = _ENCODED.search(data, max(0, end - _LONGEST_ENCODED), end)
-    if _SALTS.search(name) or (encoded is not None and is_spelled(encoded[0].decode()) is False):
+    if _SALTS.search(name) or (encoded is not None and is_wordlike(encoded[0].decode()) is False):
         return None
-    upto = data.find(b"\0", end, end + _LONGEST_BEHIND)  # programs hold strings one after the other
-    upto = end + _LONGEST_BEHIND if upto < 0 else upto
-    found = _found(name, before, data, end, upto)
+    upto = data.find(b"\0", end, end + _MAX_LOOKAHEAD)  # programs hold strings one after the other
+    upto = end + _MAX_LOOKAHEAD if upto < 0 else upto
+    found = _match_notation(name, before, data, end, upto)
     if found is None:
         found = _NEXT_LINE.match(data, end, upto)
         if found is not None:
-            return found.span("bare") if look(found["bare"].decode()) is Look.RANDOM else None
-        return _on_the_line(name, data, end, min(upto, end + _LONGEST_LINE))
+            return found.span("bare") if classify_value(found["bare"].decode()) is Appearance.RANDOM else None
+        return _find_on_line(name, data, end, min(upto, end + _MAX_LINE_LENGTH))
     group = found.lastgroup or ""
-    return found.span(group) if look(found[group].decode("utf-8", "replace")) >= Look.PASSWORD else None
+    return found.span(group) if classify_value(found[group].decode("utf-8", "replace")) >= Appearance.PASSWORD else None
 
 
-def _found(name: str, before: bytes, data: bytes, end: int, upto: int) -> re.Match[bytes] | None:
+def _match_notation(name: str, before: bytes, data: bytes, end: int, upto: int) -> re.Match[bytes] | None:
     """The match of a notation that belongs to the name."""
     if data[end : end + 1] == b"(":
         last = name.rpartition(".")[2]
@@ -286,18 +290,22 @@ def _found(name: str, before: bytes, data: bytes, end: int, upto: int) -> re.Mat
     )
 
 
-def _on_the_line(name: str, data: bytes, end: int, upto: int) -> tuple[int, int] | None:
+def _find_on_line(name: str, data: bytes, end: int, upto: int) -> tuple[int, int] | None:
     """The span of the first random word after the name, unless a word before it shows that it is no secret."""
     if name.lower() in _PLAIN_NAMES or _CANDIDATE.match(data, end, upto) is None:
         return None
     line = data[end:upto].partition(b"\n")[0]
-    least = Look.DRAWN if _PASSWORDS.search(name) else Look.RANDOM
+    least = Appearance.DRAWN if _PASSWORDS.search(name) else Appearance.RANDOM
     words = (found for found in _WORD.finditer(line) if found[0] != b"--type" and not found[0].startswith(b"<"))
     for number, found in enumerate(words):
         word = found[0].decode("utf-8", "replace")
-        if number >= _MOST_WORDS or _OTHERS.fullmatch(word) or (word[0] != "." and named(word, "x") is False):
+        if (
+            number >= _MAX_WORDS
+            or _NON_SECRET_NAMES.fullmatch(word)
+            or (word[0] != "." and classify_name(word, "x") is False)
+        ):
             return None
         is_value = not number or _MARKED.search(line, max(0, found.start() - 24), found.start()) is not None
-        if is_value and _OPAQUE.fullmatch(word) and not is_spelled(word) and look(word) >= least:
+        if is_value and _OPAQUE.fullmatch(word) and not is_wordlike(word) and classify_value(word) >= least:
             return end + found.start(), end + found.end()
     return None

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from .names import named
+from .names import classify_name
 from .placeholders import is_placeholder
 
 
@@ -17,7 +17,7 @@ def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-LONGEST: Final = 64  # characters; a longer text does not occur by chance
+MAX_ORDINARY_LENGTH: Final = 64  # characters; a longer text does not occur by chance
 
 # Ordinary under any name: an occurrence of one of these does not show that it is this entry's value.
 _WORDS: Final = _words(
@@ -55,7 +55,7 @@ def is_ordinary(text: str, names: Iterable[str]) -> bool:
     """
     if text.lower() in _WORDS or is_placeholder(text):
         return True
-    judged = [named(name, text) for name in names]
+    judged = [classify_name(name, text) for name in names]
     if True in judged:
         return False
     if _FORM.fullmatch(text) or _WORD.fullmatch(text):

@@ -16,14 +16,14 @@ from typing import Final
 from ..model.named_tuple import NamedTuple
 
 
-class Pattern(NamedTuple):
+class CredentialPattern(NamedTuple):
     """One credential format: a row of the table.
 
     Attributes:
         issuer: its name, as it writes it.
         what: the issuer's name for the credential.
-        pattern: see `tokens.Token.pattern`.
-        marks: see `tokens.Token.marks`.
+        pattern: see `tokens.TokenKind.pattern`.
+        marks: see `tokens.TokenKind.marks`.
     """
 
     issuer: str
@@ -35,16 +35,16 @@ class Pattern(NamedTuple):
 _UUID: Final = "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"
 
 
-def _rows(text: str) -> tuple[Pattern, ...]:
+def _parse_rows(text: str) -> tuple[CredentialPattern, ...]:
     """Rows of four columns, with two spaces between them; marks are separated by commas."""
     rows = (tuple(column for column in line.split("  ") if column.strip()) for line in text.strip().splitlines())
     return tuple(
-        Pattern(a.strip(), b.strip(), d.strip().replace("%UUID%", _UUID), tuple(c.strip().split(",")))
+        CredentialPattern(a.strip(), b.strip(), d.strip().replace("%UUID%", _UUID), tuple(c.strip().split(",")))
         for a, b, c, d in rows
     )
 
 
-PATTERNS: Final = _rows(r"""
+PATTERNS: Final = _parse_rows(r"""
 1Password  secret key  A3-  A3-[A-Z0-9]{6}-[A-Z0-9]{6,11}-(?:[A-Z0-9]{5}-){2,3}[A-Z0-9]{5}
 1Password  service account token  ops_eyJ  ops_eyJ[A-Za-z0-9+/_-]{200,2000}={0,3}
 Adafruit  IO key  aio_  aio_[A-Za-z0-9]{28}

@@ -13,12 +13,12 @@ from enum import IntEnum
 from typing import Final
 
 from . import lookalikes
-from .indirect_values import instruction
+from .indirect_values import describe_indirect_value
 from .marked_pattern import MarkedPattern
-from .spelling import is_spelled, is_word
+from .spelling import is_word, is_wordlike
 
 
-class Look(IntEnum):
+class Appearance(IntEnum):
     """How much a value looks like a secret, in ascending order. ``DRAWN`` is short but randomly generated."""
 
     NOTHING = 0  # words, code, a template, an example
@@ -28,24 +28,24 @@ class Look(IntEnum):
     RANDOM = 4  # long, and drawn by a generator
 
 
-_SHORTEST: Final = 6  # characters of a password
-_DRAWN: Final = 10  # characters; a shorter text may be an abbreviation
+_MIN_LENGTH: Final = 6  # characters of a password
+_MIN_GENERATED_LENGTH: Final = 10  # characters; a shorter text may be an abbreviation
 _LONG: Final = 16
 _VERY_LONG: Final = 32
 # Bits per character: 32 random hexadecimal digits have 3.4 to 3.9, 24 random base64 characters 3.9 to 4.6.
 _FEW_BITS: Final = 2.5
 _HEX_BITS: Final = 2.7
-_DRAWN_BITS: Final = 2.8
+_GENERATED_BITS: Final = 2.8
 _MIXED_BITS: Final = 3.2
 _MANY_BITS: Final = 4.2  # no expression of a program has so many different characters
-_SPECIMEN_BITS: Final = 2.0
+_SAMPLE_BITS: Final = 2.0
 
 _PIECES: Final = re.compile(r"[^A-Za-z0-9]+")
 _WORDY: Final = MarkedPattern(
     r"[A-Za-z]*|[A-Za-z][0-9]|[A-Za-z]{2,}[0-9]{1,6}|[0-9]+|[vV]?[0-9]{1,4}[A-Za-z]{0,3}"
     r"|[A-Za-z]+[0-9]{1,4}(?:[A-Za-z]{3,}|[A-Z][A-Za-z]*)"
 )
-_HUMPS: Final = re.compile(r"[A-Z]?[a-z]{2,}|[A-Z]{2,}(?![a-z])|[0-9]+")
+_CAMEL_CASE_PARTS: Final = re.compile(r"[A-Z]?[a-z]{2,}|[A-Z]{2,}(?![a-z])|[0-9]+")
 _CASES: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 _ABBREVIATIONS: Final = MarkedPattern(r"[a-z]{2,}(?:[A-Z][a-z]{2,})+")  # in code: `ecdhPriv`
 _PATH_OF_NAMES: Final = MarkedPattern(r"[A-Za-z_]{2,}[./][A-Za-z0-9_]+[./]")  # `identity.0.identity_ids.#`
@@ -66,37 +66,37 @@ def entropy(text: str) -> float:
     return -sum(n / len(text) * math.log2(n / len(text)) for n in Counter(text).values())
 
 
-def is_specimen(text: str) -> bool:
+def is_sample(text: str) -> bool:
     """Whether a token is only a sample of its format: ``ghp_xxxxxxxx``, ``AKIAIOSFODNN7EXAMPLE``."""
     if (azure := _AZURE_KEY.match(text)) is not None:
         text = azure[1]
-    if lookalikes.is_specimen(text) or "AAAAAAAA" in text:  # zeros in base64
+    if lookalikes.is_sample(text) or "AAAAAAAA" in text:  # zeros in base64
         return True
     tail = text[-16:]
-    return entropy(tail) < _SPECIMEN_BITS and not tail.startswith("KEY")
+    return entropy(tail) < _SAMPLE_BITS and not tail.startswith("KEY")
 
 
-def look(text: str) -> Look:
+def classify_value(text: str) -> Appearance:
     """Classify a value that was found next to a secret-like name."""
     if _PERCENT.search(text):
         from urllib.parse import unquote
 
         text = unquote(text, errors="replace")
-    inner = _text_in_base64(text)
+    inner = _decode_base64_text(text)
     if inner is not None:
-        return look(inner.partition(":")[2] if ":" in inner else inner)  # a login, or words
+        return classify_value(inner.partition(":")[2] if ":" in inner else inner)  # a login, or words
     if (
-        len(text) < _SHORTEST
+        len(text) < _MIN_LENGTH
         or lookalikes.is_example(text)
         or lookalikes.is_template(text)
         or lookalikes.is_public(text)
     ):
-        return Look.NOTHING
-    seen = _seen(text)
-    return Look.NOTHING if seen and instruction(text) is not None else seen
+        return Appearance.NOTHING
+    seen = _classify_shape(text)
+    return Appearance.NOTHING if seen and describe_indirect_value(text) is not None else seen
 
 
-def _text_in_base64(text: str) -> str | None:
+def _decode_base64_text(text: str) -> str | None:
     """The text that this encodes in base64; ``None`` if it encodes something else, such as random bytes."""
     if not _BASE64.fullmatch(text) or len(text) % 4:
         return None
@@ -104,66 +104,72 @@ def _text_in_base64(text: str) -> str | None:
     return decoded.decode() if decoded.isascii() and decoded.decode().isprintable() else None
 
 
-def _seen(text: str) -> Look:  # noqa: PLR0911 - one form after the other
+def _classify_shape(text: str) -> Appearance:  # noqa: PLR0911 - one form after the other
     bits = entropy(text)
     digits = sum(map(str.isdigit, text))
     if digits == len(text):
-        return Look.PASSWORD if digits >= _LONG and bits > _FEW_BITS else Look.NOTHING
+        return Appearance.PASSWORD if digits >= _LONG and bits > _FEW_BITS else Appearance.NOTHING
     if len(text) >= _LONG and digits and (_HEX.fullmatch(text) or UUID.fullmatch(text)):
-        return Look.RANDOM if bits > _HEX_BITS else Look.NOTHING
-    if lookalikes.is_identifier(text) or (lookalikes.is_code(text) and not _has_signs_by_chance(text, bits)):
-        return Look.NOTHING
+        return Appearance.RANDOM if bits > _HEX_BITS else Appearance.NOTHING
+    if lookalikes.is_identifier(text) or (lookalikes.is_code(text) and not _is_random_despite_symbols(text, bits)):
+        return Appearance.NOTHING
     if _LICENCE.fullmatch(text):
-        return Look.RANDOM
+        return Appearance.RANDOM
     pieces = [piece for piece in _PIECES.split(text) if piece]
     if bits < _FEW_BITS or not any(map(str.isalpha, text)):
-        return Look.NOTHING
+        return Appearance.NOTHING
     if all(map(_WORDY.fullmatch, pieces)):
-        return _of_words(text, len(pieces), digits, bits)
-    if digits and not _is_of_humps(text):
-        return _drawn(text, bits)
-    return Look.PASSWORD
+        return _classify_words(text, len(pieces), digits, bits)
+    if digits and not _is_camel_case(text):
+        return _classify_generated(text, bits)
+    return Appearance.PASSWORD
 
 
-def _has_signs_by_chance(text: str, bits: float) -> bool:
+def _is_random_despite_symbols(text: str, bits: float) -> bool:
     """Whether a text that has the signs of code or of a path is random all the same."""
-    spelled = is_spelled(text)
+    spelled = is_wordlike(text)
     if spelled is None:
         signs = set(text) & set("!@#$%^&*")
-        return (len(text) >= _VERY_LONG and bits >= _MANY_BITS) or (len(text) >= _DRAWN and len(signs) > 2)
+        return (len(text) >= _VERY_LONG and bits >= _MANY_BITS) or (
+            len(text) >= _MIN_GENERATED_LENGTH and len(signs) > 2
+        )
     return len(text) >= _LONG and not spelled
 
 
-def _drawn(text: str, bits: float) -> Look:
+def _classify_generated(text: str, bits: float) -> Appearance:
     """The look of a text that does not consist of words: a long and mixed one is random."""
     if len(text) >= _LONG and bits >= _MIXED_BITS:
-        return Look.RANDOM
-    is_one = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_spelled(text) is not True
-    return Look.DRAWN if is_one and len(text) >= _DRAWN and bits >= _DRAWN_BITS else Look.PASSWORD
+        return Appearance.RANDOM
+    is_one = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_wordlike(text) is not True
+    return (
+        Appearance.DRAWN
+        if is_one and len(text) >= _MIN_GENERATED_LENGTH and bits >= _GENERATED_BITS
+        else Appearance.PASSWORD
+    )
 
 
-def _of_words(text: str, pieces: int, digits: int, bits: float) -> Look:
+def _classify_words(text: str, pieces: int, digits: int, bits: float) -> Appearance:
     """The look of pieces that could be words: words joined by dashes, or random text without digits."""
-    if (is_spelled(text) is False and not _ABBREVIATIONS.fullmatch(text)) or _is_jumbled(text, digits):
-        return _drawn(text, bits)
+    if (is_wordlike(text) is False and not _ABBREVIATIONS.fullmatch(text)) or _has_random_case(text, digits):
+        return _classify_generated(text, bits)
     if pieces == 1:
         names_something = len(_CAPITALIZED.findall(text)) > 2
-        return Look.WORD if digits and 8 <= len(text) <= 24 and not names_something else Look.NOTHING
+        return Appearance.WORD if digits and 8 <= len(text) <= 24 and not names_something else Appearance.NOTHING
     odd = set(text) & set("!@#$%^&*?") and not _PATH_OF_NAMES.match(text)
-    return Look.PASSWORD if odd and digits and len(text) >= 8 else Look.NOTHING
+    return Appearance.PASSWORD if odd and digits and len(text) >= 8 else Appearance.NOTHING
 
 
-def _is_jumbled(text: str, digits: int) -> bool:
+def _has_random_case(text: str, digits: int) -> bool:
     """Whether capitals stand at random: in names, a word or an abbreviation has three letters on average."""
     letters = "".join(filter(str.isalpha, text))
     if len(letters) >= 8:
         return len(letters) < 3 * len(_CASES.findall(letters))
     is_mixed = not text.islower() and not text.isupper()
-    return digits > 1 and len(text) >= _DRAWN and is_mixed and _WORD.search(text) is None
+    return digits > 1 and len(text) >= _MIN_GENERATED_LENGTH and is_mixed and _WORD.search(text) is None
 
 
-def _is_of_humps(text: str) -> bool:
+def _is_camel_case(text: str) -> bool:
     """Whether this is an identifier such as ``getX509CertificateFromPem2``: words and few digits, and nothing else."""
-    humps = _HUMPS.findall(text)
+    humps = _CAMEL_CASE_PARTS.findall(text)
     long = sum(len(each) for each in humps if len(each) > 3 and each.isalpha() and is_word(each))
     return long * 10 > len(text) * 5

@@ -12,7 +12,7 @@ from typing import Final
 from .marked_pattern import MarkedPattern
 
 # The scheme of a reference, in lower case, and its program.
-_KEEPERS: Final = {
+_REFERENCE_SCHEMES: Final = {
     **dict.fromkeys(("op", "1password", "onepassword"), "1Password"),
     **dict.fromkeys(("vault", "hcvault", "hcp", "vlt", "openbao", "bao"), "Vault"),
     **dict.fromkeys(("bw", "bws", "bitwarden"), "Bitwarden"),
@@ -133,7 +133,7 @@ _FORMS: Final = tuple(
     )
 )
 # These count wherever they are in the value, because the whole changes with that part.
-_WITHIN: Final = tuple(
+_EMBEDDED_FORMS: Final = tuple(
     (MarkedPattern(pattern, marks), what)
     for pattern, marks, what in (
         (r"\{\{[^{}]{1,300}\}\}|\{%[^{}]{1,300}%\}|<%[^<>]{1,300}%>", ("{{", "{%", "<%"), "made of a template"),
@@ -161,13 +161,13 @@ _WITHIN: Final = tuple(
 
 
 # Substitutions of a shell, perhaps in quotes; docker compose writes $$ for $.
-_SUBSTITUTED: Final = MarkedPattern(
+_SHELL_SUBSTITUTION: Final = MarkedPattern(
     r"""(?P<quote>["']?)(?:\$?\$(?:\((?:[^()]|\([^()]*\)){1,1000}\)|\{[^{}]{1,300}\}|[A-Z_][A-Z0-9_]*)"""
     r"""|`[^`\r\n]{1,1000}`|<\([^()]{1,1000}\))(?P=quote)"""
 )
 
 
-def without_substitutions(text: str) -> str:
+def mask_substitutions(text: str) -> str:
     """A command in which a variable of the same length replaces each substitution of the shell.
 
     Any other text beside an option such as ``--password`` is then a password.
@@ -176,10 +176,10 @@ def without_substitutions(text: str) -> str:
     """
     if "$" not in text and "`" not in text and "<(" not in text:
         return text
-    return _SUBSTITUTED.sub(lambda found: "$" + "_" * (len(found[0]) - 1), text)
+    return _SHELL_SUBSTITUTION.sub(lambda found: "$" + "_" * (len(found[0]) - 1), text)
 
 
-def instruction(text: str) -> str | None:
+def describe_indirect_value(text: str) -> str | None:
     """Describe a value that stands in for a secret, without quoting it. Return ``None`` if it may be a secret.
 
     Args:
@@ -187,21 +187,21 @@ def instruction(text: str) -> str | None:
     """
     if len(text) > 100_000:
         return None
-    reference = _reference(text)
+    reference = _describe_reference(text)
     if reference is not None:
         return reference
     for pattern, what in _FORMS:
         if pattern.fullmatch(text):
             return what
-    for pattern, what in _WITHIN:
+    for pattern, what in _EMBEDDED_FORMS:
         if pattern.search(text):
             return what
     return None
 
 
-def _reference(text: str) -> str | None:
+def _describe_reference(text: str) -> str | None:
     scheme = text.partition(":")[0].lower()
-    keeper = _KEEPERS.get(scheme)
+    keeper = _REFERENCE_SCHEMES.get(scheme)
     if keeper is None or (found := _SCHEME.fullmatch(text)) is None:
         return None
     slashes = found[2]

@@ -1,7 +1,7 @@
 """Positions that always hold a credential: command options, call arguments and parts of documents.
 
-Each position without a telling name is one row of a table, as `position.Position` explains.  `assignments` finds those
-with one, such as ``--password``.
+Each position without a telling name is one row of a table, as `position.CredentialPosition` explains.  `assignments`
+finds those with one, such as ``--password``.
 
 .. versionadded:: 1.4
 """
@@ -11,29 +11,29 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from .heuristics import Look
-from .position import QUOTED, SECRETS, VALUE, Position, ends_of
+from .heuristics import Appearance
+from .position import KUBERNETES_SECRETS, QUOTED, VALUE, CredentialPosition, find_mark_ends
 
 _WHAT: Final = "password of a command"
-_FURTHER: Final = r"(?:\\\r?\n|[^\n]){0,400}?(?<=\s)"  # further arguments, also on lines of their own
+_OTHER_ARGUMENTS: Final = r"(?:\\\r?\n|[^\n]){0,400}?(?<=\s)"  # further arguments, also on lines of their own
 _USER: Final = r"[\w.@\\/+-]{1,100}"
 _BARE: Final = r"(?P<bare>[^\s\"']{4,200})"
 
 
-def _option(commands: str, option: str, separator: str = r"[ =]{0,2}") -> Position:
+def _option(commands: str, option: str, separator: str = r"[ =]{0,2}") -> CredentialPosition:
     """An option of these commands whose value is a password."""
     marks = tuple(f"{command} " for command in commands.split(", "))
-    return Position(_WHAT, marks, rf"{_FURTHER}{option}{separator}{VALUE}")
+    return CredentialPosition(_WHAT, marks, rf"{_OTHER_ARGUMENTS}{option}{separator}{VALUE}")
 
 
-def _login(commands: str, options: str, separator: str) -> Position:
+def _login(commands: str, options: str, separator: str) -> CredentialPosition:
     """An option of these commands whose value has a user and a password."""
     marks = tuple(f"{command} " for command in commands.split(", "))
-    return Position(_WHAT, marks, rf"{_FURTHER}(?:{options})[ =]?[\"']?{_USER}{separator}{_BARE}")
+    return CredentialPosition(_WHAT, marks, rf"{_OTHER_ARGUMENTS}(?:{options})[ =]?[\"']?{_USER}{separator}{_BARE}")
 
 
 # Commands that read a password from a pipe.
-_READERS: Final = (
+_STDIN_READERS: Final = (
     r"(?:--password-stdin|\bsudo\s[^|\n]{0,40}-S|--passphrase-fd|--with-token|--stdin|\bvault login -|\bcryptsetup"
     r"|\bsecret (?:set|put|create))"
 )
@@ -60,24 +60,26 @@ COMMANDS: Final = (
     _option("keytool, jarsigner", "-(?:storepass|keypass|srcstorepass|deststorepass)"),
     _option("openssl", r"(?:[^\s]{0,20}pass:|-k )", ""),
     _option("net use", rf"/user:{_USER}", r"\s"),
-    Position(
+    CredentialPosition(
         _WHAT,
         ("sqlplus ", "rman ", "expdp ", "impdp ", "sqlldr "),
         r"(?:[^\n]{0,100}?\s)?[\"']?[\w$#.]{1,64}/(?P<bare>[^\s@/\"']{4,200})@",
     ),
-    Position(_WHAT, ("add_user ", "change_password ", "wpa_passphrase ", "net user "), rf"{_USER}\s{VALUE}"),
-    Position(_WHAT, ("htpasswd ",), rf"(?:-[a-zA-Z]{{1,8}}\s){{1,4}}(?:[^\s]{{1,200}}\s)?{_USER}\s{VALUE}"),
-    Position(
+    CredentialPosition(_WHAT, ("add_user ", "change_password ", "wpa_passphrase ", "net user "), rf"{_USER}\s{VALUE}"),
+    CredentialPosition(_WHAT, ("htpasswd ",), rf"(?:-[a-zA-Z]{{1,8}}\s){{1,4}}(?:[^\s]{{1,200}}\s)?{_USER}\s{VALUE}"),
+    CredentialPosition(
         _WHAT,
         ("echo ", "printf "),
-        rf"(?:-[neE]{{1,3}}\s|[\"']%s(?:\\n)?[\"']\s)?{VALUE}\s{{0,8}}\|[^\n]{{0,300}}?{_READERS}",
+        rf"(?:-[neE]{{1,3}}\s|[\"']%s(?:\\n)?[\"']\s)?{VALUE}\s{{0,8}}\|[^\n]{{0,300}}?{_STDIN_READERS}",
     ),
-    Position(
+    CredentialPosition(
         _WHAT,
         ("echo ", "printf "),
         rf"(?:-[neE]{{1,3}}\s)?[\"']?{_USER}:(?P<bare>[^\s\"'\\]{{4,200}})(?:\\n)?[\"']?\s{{0,8}}\|[^\n]{{0,100}}?chpasswd",
     ),
-    Position(_WHAT, ("--password-stdin", "--with-token", "--passphrase-fd"), rf"[^\n]{{0,100}}?<<<\s?{VALUE}"),
+    CredentialPosition(
+        _WHAT, ("--password-stdin", "--with-token", "--passphrase-fd"), rf"[^\n]{{0,100}}?<<<\s?{VALUE}"
+    ),
 )
 
 
@@ -93,23 +95,23 @@ _KEY: Final = r"[\"'`](?P<bare>[A-Za-z0-9+_=-]{20,200})[\"'`]"
 _CLIENTS: Final = "lient API Api SDK Sdk ervice Auth Bot rovider ateway onnector Session"
 
 CALLS: Final = (
-    Position(
+    CredentialPosition(
         "password in a call",
         _marks("ogin ogon LOGIN ignIn ign_in uth uthenticate uthentication redential redentials", "", "=", " = "),
         rf"\s{{0,40}}{_ARGUMENT}{QUOTED}",
     ),
-    Position(  # one of the arguments is the password; which one differs
+    CredentialPosition(  # one of the arguments is the password; which one differs
         "password in a call",
         _marks("onnection onnect mysqli PDO Sequelize ldap_bind ftp_login PlainAuth redentials"),
         r"(?P<arguments>[^()\n]{1,400})",
-        least=Look.DRAWN,
+        least=Appearance.DRAWN,
     ),
-    Position(
+    CredentialPosition(
         "key in a call",
         _marks("jwt.sign jwt.verify jwt.encode jwt.decode JWT.encode JWT.decode createHmac hash_hmac"),
         rf"\s{{0,40}}{_ARGUMENT}{QUOTED}",
     ),
-    Position(
+    CredentialPosition(
         "secret in a call",
         _marks(
             "SecretStr Secret Fernet hmac.new SecretKeySpec SymmetricSecurityKey HMACSHA256 unsafePlainText"
@@ -117,15 +119,17 @@ CALLS: Final = (
         ),
         rf"\s{{0,40}}[bB]?{QUOTED}",
     ),
-    Position("password in a call", ("ConvertTo-SecureString ",), rf"(?:-String\s)?{QUOTED}"),
+    CredentialPosition("password in a call", ("ConvertTo-SecureString ",), rf"(?:-String\s)?{QUOTED}"),
     # the first argument of a client's constructor
-    Position(
+    CredentialPosition(
         "key of a client",
         _marks(_CLIENTS, "", ".new", "::new", ".create", ".init"),
         rf"\s?{_KEY}\s?[,)]",
-        least=Look.RANDOM,
+        least=Appearance.RANDOM,
     ),
-    Position("key of a client", ("new ",), rf"[A-Z][A-Za-z.]{{1,40}}\(\s?{_KEY}\s?[,)]", least=Look.RANDOM),
+    CredentialPosition(
+        "key of a client", ("new ",), rf"[A-Z][A-Za-z.]{{1,40}}\(\s?{_KEY}\s?[,)]", least=Appearance.RANDOM
+    ),
 )
 
 
@@ -139,84 +143,90 @@ _CHAINS: Final = (
 _HOOKS: Final = "hook hooks webhook webhooks incoming build_hooks deploy_hook deploy_hooks deploy key"
 
 DOCUMENTS: Final = (
-    Position(
+    CredentialPosition(
         "password in SQL",
         ("IDENTIFIED ", "identified ", "Identified "),
         rf"(?i:with\s[\w\"']{{1,60}}\s)?(?i:by|as)\s(?i:password\s)?{VALUE}",
     ),
-    Position(
+    CredentialPosition(
         "password in SQL",
         ("PASSWORD ", "PASSWORD(", "PASSWORD = ", "password ", "Password "),
         r"'(?P<single>[^\s'\\]{4,200})'",
     ),
-    Position("password of a login", ("login ",), rf"{_LOGIN_NAME}\s{{1,20}}password\s{{1,4}}{VALUE}"),
-    Position(
+    CredentialPosition("password of a login", ("login ",), rf"{_LOGIN_NAME}\s{{1,20}}password\s{{1,4}}{VALUE}"),
+    CredentialPosition(
         "password of a login",
         (":5432:", ":5433:", ":6432:", ":*:"),
         r"[^\s:]{1,64}:[^\s:]{1,64}:(?P<bare>[^\s:]{4,200})(?m:$)",
         before=r"(?m:^)[^\s:#]{1,253}:[0-9*]{1,5}:",
     ),
-    Position(
+    CredentialPosition(
         "password of a login",
         ("user ", "USER "),
         r"[\w.@-]{1,64}[ \t](?P<bare>[^\s]{8,200})(?m:$)",
         before=rf"{_LINE}(?:user|USER) ",
-        least=Look.DRAWN,
+        least=Appearance.DRAWN,
     ),
-    Position(  # curl's own file
+    CredentialPosition(  # curl's own file
         "password of a login",
         ("user = ", "user="),
         rf"\"?{_LOGIN_NAME}:{_BARE}",
         before=rf"{_LINE}user ?= ?",
-        least=Look.DRAWN,
+        least=Appearance.DRAWN,
     ),
-    Position(
+    CredentialPosition(
         "password of a login",
         ("chpasswd:",),
         rf"\s(?:[^\n]{{0,80}}\n){{1,4}}?\s{{1,24}}(?:-\s)?{_LOGIN_NAME}:(?P<bare>[^\s\"']{{4,200}})",
     ),
     # alone, PWD is a shell's working directory
-    Position("password of a login", (";PWD=", ";Pwd=", ";pwd=", "; PWD=", "; Pwd=", "; pwd=", "&pwd="), VALUE),
-    Position("password of a login", ("pwd", "PWD"), rf"[\"']?\s{{0,3}}[:=]\s{{0,3}}{QUOTED}"),
-    Position(
+    CredentialPosition(
+        "password of a login", (";PWD=", ";Pwd=", ";pwd=", "; PWD=", "; Pwd=", "; pwd=", "&pwd="), VALUE
+    ),
+    CredentialPosition("password of a login", ("pwd", "PWD"), rf"[\"']?\s{{0,3}}[:=]\s{{0,3}}{QUOTED}"),
+    CredentialPosition(
         "password of a device",
         tuple(f"{name} {kind} " for name in ("password", "secret", "key") for kind in (0, 7)),
         VALUE,
     ),
-    Position("password of a server", ("requirepass ", "masterauth ", "primaryauth "), rf"[ \t]{{0,8}}{VALUE}"),
-    Position("password of a server", ("rootpw ",), rf"(?:--plaintext )?{VALUE}"),
-    Position("password of a server", ("AUTH ",), rf"(?:{_LOGIN_NAME} )?{VALUE}", before=rf"{_LINE}AUTH "),
-    Position("password of a server", (" on >",), r"(?P<bare>[^\s]{4,200})", before=rf"{_LINE}user \S{{1,64}} on >"),
-    Position(
+    CredentialPosition(
+        "password of a server", ("requirepass ", "masterauth ", "primaryauth "), rf"[ \t]{{0,8}}{VALUE}"
+    ),
+    CredentialPosition("password of a server", ("rootpw ",), rf"(?:--plaintext )?{VALUE}"),
+    CredentialPosition("password of a server", ("AUTH ",), rf"(?:{_LOGIN_NAME} )?{VALUE}", before=rf"{_LINE}AUTH "),
+    CredentialPosition(
+        "password of a server", (" on >",), r"(?P<bare>[^\s]{4,200})", before=rf"{_LINE}user \S{{1,64}} on >"
+    ),
+    CredentialPosition(
         "password of a server",
         ('" "', '" * "'),
         r"(?P<bare>[^\s\"]{8,200})\"",
         before=r"(?m:^)\"[\w.@-]{1,64}\" (?:\* )?\"",
-        least=Look.DRAWN,
+        least=Appearance.DRAWN,
     ),
-    Position("password of a script", ('send "', 'send -- "'), r"(?P<bare>[^\s\"\\]{4,200})\\[rn]\""),
-    Position(
+    CredentialPosition("password of a script", ('send "', 'send -- "'), r"(?P<bare>[^\s\"\\]{4,200})\\[rn]\""),
+    CredentialPosition(
         "URL with a password",
         ("@tcp(", "@unix("),
         "",
         before=r"(?<![\w.])[\w.-]{1,64}:(?P<bare>[^\s\"'@]{4,200})@(?:tcp|unix)\(",
     ),
-    Position("URL with a password", (":thin:",), r"[\w.]{1,64}/(?P<bare>[^\s\"'@]{4,200})@"),
+    CredentialPosition("URL with a password", (":thin:",), r"[\w.]{1,64}/(?P<bare>[^\s\"'@]{4,200})@"),
     # a key in the path of a URL, which alone gives access to the account
-    Position(
+    CredentialPosition(
         "URL with a key",
         tuple(f"/{hook}/" for hook in _HOOKS.split()),
         r"(?:[\w-]{1,60}/){0,3}?(?P<bare>[A-Za-z0-9_-]{16,200})(?![\w.-])",
         before=r"https?://[^\s\"'<>]{3,300}",
-        least=Look.RANDOM,
+        least=Appearance.RANDOM,
     ),
-    Position(
+    CredentialPosition(
         "URL with a key",
         tuple(f"{chain}/" for chain in _CHAINS.split()),
         r"(?:[\w-]{1,30}/){0,4}?(?P<bare>[A-Za-z0-9_-]{20,200})(?![\w.-])",
     ),
     # messages between people
-    Position(
+    CredentialPosition(
         "password in a text",
         tuple(
             f"{name}{link}"
@@ -226,8 +236,10 @@ DOCUMENTS: Final = (
         ),
         rf"(?: now)?:? {{1,3}}{VALUE}",
     ),
-    Position("password in a text", ("assword for ", "pw for ", "key for "), rf"[^\n:.,]{{1,50}}?(?: is:?|:) {VALUE}"),
-    Position(
+    CredentialPosition(
+        "password in a text", ("assword for ", "pw for ", "key for "), rf"[^\n:.,]{{1,50}}?(?: is:?|:) {VALUE}"
+    ),
+    CredentialPosition(
         "password in a text",
         ("redentials", "ogin", "creds", "ccess"),
         rf"(?:[^\n:=]{{0,30}}[:=]\s{{1,3}}{_LOGIN_NAME}\s?/\s?|\s{_LOGIN_NAME}\s/\s){VALUE}",
@@ -236,22 +248,22 @@ DOCUMENTS: Final = (
 )
 
 
-POSITIONS: Final[tuple[Position, ...]] = (*COMMANDS, *CALLS, *DOCUMENTS, *SECRETS)
+POSITIONS: Final[tuple[CredentialPosition, ...]] = (*COMMANDS, *CALLS, *DOCUMENTS, *KUBERNETES_SECRETS)
 
 
-def in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[tuple[str, int, int]]:
+def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[tuple[str, int, int]]:
     """Each credential in such a position: the kind of position, and the span.
 
     Args:
         ends: the number of each position whose mark was found, and the end of the mark; by default, the data is
             searched for all marks.
     """
-    for number, end in _ends(data) if ends is None else ends:
+    for number, end in _find_mark_ends(data) if ends is None else ends:
         for begin, upto in POSITIONS[number].secrets(data, end):
             yield POSITIONS[number].what, begin, upto
 
 
-def _ends(data: bytes) -> Iterator[tuple[int, int]]:
+def _find_mark_ends(data: bytes) -> Iterator[tuple[int, int]]:
     for number, position in enumerate(POSITIONS):
-        for end in ends_of(position.marks, data):
+        for end in find_mark_ends(position.marks, data):
             yield number, end

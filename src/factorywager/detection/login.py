@@ -14,7 +14,7 @@ SCHEME: Final = re.compile(r"(?P<jdbc>jdbc:(?:[a-z0-9]+:)*?)?(?P<name>[A-Za-z][A
 _ACCOUNT: Final = re.compile(r"[^/?#]*(?=@)")
 # A password whose / ? # are not encoded: many programs read it all the same.
 _UNENCODED: Final = re.compile(r"[^:/?#@\s\[]*:(?![0-9]{1,5}(?:[/?#]|\Z))\S*(?=@[^/?#@\s]+(?:[/?#]|\Z))")
-_HAVE_PAIRS: Final = ("jdbc:", "sqlserver:")  # ``;name=value`` follows the host, and a value may have an @
+_PROPERTY_SCHEMES: Final = ("jdbc:", "sqlserver:")  # ``;name=value`` follows the host, and a value may have an @
 
 
 class Login(NamedTuple):
@@ -28,29 +28,29 @@ class Login(NamedTuple):
     password: str
 
 
-def account_of(text: str) -> tuple[int, int] | None:
+def find_userinfo(text: str) -> tuple[int, int] | None:
     """The span of ``user:password`` in a URL; ``None`` if the text is not a URL, or has no login."""
     scheme = SCHEME.match(text)
     if scheme is None:
         return None
     begin = scheme.end()
-    if text.lower().startswith(_HAVE_PAIRS):
+    if text.lower().startswith(_PROPERTY_SCHEMES):
         found = _ACCOUNT.match(text, begin, text.find(";", begin) if ";" in text else len(text))
     else:
         found = _ACCOUNT.match(text, begin) or _UNENCODED.match(text, begin)
     return None if found is None else found.span()
 
 
-def login_of(text: str) -> Login:
+def parse_login(text: str) -> Login:
     """The login in a URL; any other text is a password."""
-    span = account_of(text)
+    span = find_userinfo(text)
     if span is None:
         return Login(None, text)
     user, _, password = text[slice(*span)].partition(":")
     return Login(unquote(user), unquote(password))
 
 
-def without_login(text: str) -> str:
+def strip_login(text: str) -> str:
     """The text as it may be shown: a URL without its login."""
-    span = account_of(text)
+    span = find_userinfo(text)
     return text if span is None else text[: span[0]] + text[span[1] + 1 :]

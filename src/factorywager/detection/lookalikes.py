@@ -13,10 +13,10 @@ from typing import Final
 from .marked_pattern import MarkedPattern
 from .names import is_plain
 from .placeholders import is_placeholder
-from .spelling import is_spelled
+from .spelling import is_wordlike
 
 # The beginnings are enough.
-_PUBLISHED: Final = (
+_PUBLISHED_EXAMPLES: Final = (
     "AKIAIOSFODNN7EXAMPLE",
     "wJalrXUtnFEMI/K7MDENG",
     "AKIAI44QH8DHBEXAMPLE",
@@ -89,7 +89,7 @@ _PUBLISHED: Final = (
 
 def is_published(text: str) -> bool:
     """Whether this is, or holds, an example that an issuer or a standard prints."""
-    return "EXAMPLE" in text or any(each in text for each in _PUBLISHED)
+    return "EXAMPLE" in text or any(each in text for each in _PUBLISHED_EXAMPLES)
 
 
 _TEMPLATE: Final = MarkedPattern(
@@ -103,20 +103,20 @@ _CODE: Final = MarkedPattern(
     r"|(?<![A-Za-z])a-z|A-Z(?![A-Za-z])|0-9a-f"
     r"|[A-Za-z_]\w*[(\[]|->|=>|&&|\|\||==(?!\Z)"
 )
-_WORDS_OF_EXAMPLES: Final = MarkedPattern(
+_EXAMPLE_WORDS: Final = MarkedPattern(
     r"(?i)example|placeholder|changeme|change[-_]me|replace|dummy|y[-_]?o[-_]?u[-_]?r[-_]|redacted|x{6}|0{8}|\*{4}"
     r"|insert|todo|sample|not[-_ ]?(?:(?:a|my)[-_ ]?)?(?:real|secret)|#{4}|fixture|foo[-_]?bar|made[-_]?up|lorem|fake"
     r"|mock|deadbeef|([0-9]{3,})(?:-\1){2}"
 )
 # Passwords in documentation and tests: `somePassw0rd`, `4-v3ry-53cr37-p455w0rd`, `Test1234!`.
-_LETTERS_OF_SIGNS: Final = str.maketrans("@43105$7!", "aaeiosstl")
-_WORDS_OF_PASSWORDS: Final = MarkedPattern(
+_LEETSPEAK: Final = str.maketrans("@43105$7!", "aaeiosstl")
+_PASSWORD_WORDS: Final = MarkedPattern(
     r".*pass?(?:word|wd).*"
     r"|(?:my|the|some|super|top|very|new|old|strong|weak|long|short|db|admin|root|user|secure|secret|pass|pwd|word|token|key|api"
     r"|test|testing|hello|world|foo|bar|baz|qux|guest|demo|dev|local|welcome|letmein|qwerty|abc|for|not|is|this|your|here|value"
     r"|correct|good|bad|other|another|first|second|string|data|login|app|client|service|server)+"
 )
-_HASH_OF_PASSWORD: Final = MarkedPattern(
+_PASSWORD_HASH: Final = MarkedPattern(
     r"(?:argon2:)?\$[0-9a-z][0-9a-z-]{0,12}\$|pbkdf2[_:-]|\{(?i:ssha|sha|crypt|pbkdf2|scrypt|argon2|bcrypt)|SCRAM-SHA-|md5[0-9a-f]{32}\Z|\*[0-9A-F]{40}\Z"
 )
 # Public keys and checksums, by their beginnings.
@@ -147,10 +147,10 @@ _TECHNICAL: Final = MarkedPattern(
 _LONGEST_ALPHABET: Final = 24  # characters; a longer text without a repetition is a list of them
 
 # Neighbours in the alphabet, among the digits and on a keyboard.
-_ORDERS: Final = ("abcdefghijklmnopqrstuvwxyz", "01234567890", "qwertyuiop", "asdfghjkl", "zxcvbnm")
-_NEIGHBOURS: Final = frozenset(pair for order in (*_ORDERS, "9a", "f0", "z0", "90") for pair in pairwise(order))
-_SHORTEST_ORDER: Final = 9  # characters; in fewer, half follow each other by chance
-_BY_TURNS: Final = 0.15
+_SEQUENCES: Final = ("abcdefghijklmnopqrstuvwxyz", "01234567890", "qwertyuiop", "asdfghjkl", "zxcvbnm")
+_NEIGHBOURS: Final = frozenset(pair for order in (*_SEQUENCES, "9a", "f0", "z0", "90") for pair in pairwise(order))
+_MIN_SEQUENCE_LENGTH: Final = 9  # characters; in fewer, half follow each other by chance
+_ALTERNATING_MARGIN: Final = 0.15
 
 
 def is_example(text: str) -> bool:
@@ -158,20 +158,20 @@ def is_example(text: str) -> bool:
     return (
         is_published(text)
         or is_placeholder(text, example=True)
-        or _WORDS_OF_EXAMPLES.search(text) is not None
-        or _is_of_known_words(text)
-        or is_in_order(text)
+        or _EXAMPLE_WORDS.search(text) is not None
+        or _has_only_common_words(text)
+        or is_sequential(text)
     )
 
 
-def is_specimen(text: str) -> bool:
+def is_sample(text: str) -> bool:
     """Whether a text of a known shape holds a template or an example."""
     rest = text.partition("://")[2] or text
     return (
         is_published(text)
-        or _WORDS_OF_EXAMPLES.search(text) is not None
+        or _EXAMPLE_WORDS.search(text) is not None
         or _TEMPLATE.search(rest) is not None
-        or is_in_order(text, 0.7)
+        or is_sequential(text, 0.7)
     )
 
 
@@ -187,7 +187,7 @@ def is_code(text: str) -> bool:
 
 def is_public(text: str) -> bool:
     """Whether this is a public key, a checksum, or the hash of a password."""
-    return _PUBLIC.match(text) is not None or _HASH_OF_PASSWORD.match(text) is not None
+    return _PUBLIC.match(text) is not None or _PASSWORD_HASH.match(text) is not None
 
 
 def is_identifier(text: str) -> bool:
@@ -195,25 +195,25 @@ def is_identifier(text: str) -> bool:
     if _IDENTIFIERS.fullmatch(text):
         return True
     plain = _TECHNICAL.sub("", text)
-    return plain != text and not any(map(str.isdigit, plain)) and is_spelled(plain) is not False
+    return plain != text and not any(map(str.isdigit, plain)) and is_wordlike(plain) is not False
 
 
-def is_in_order(text: str, least: float = 0.5) -> bool:
+def is_sequential(text: str, least: float = 0.5) -> bool:
     """Whether most characters follow each other in the alphabet or on a keyboard: ``abcd1234efgh``, ``a1b2c3d4e5``.
 
     Args:
         least: the share of them; more if letters and digits take turns.
     """
     lower = [character for character in text.lower() if character.isalnum()]
-    if len(lower) < _SHORTEST_ORDER:
+    if len(lower) < _MIN_SEQUENCE_LENGTH:
         return False
     pairs = list(pairwise(lower))
     followed = sum((first, second) in _NEIGHBOURS or (second, first) in _NEIGHBOURS for first, second in pairs)
     by_turns = sum(pair in _NEIGHBOURS for pair in zip(lower, lower[2:], strict=False))
-    return followed > least * len(pairs) or by_turns > (least + _BY_TURNS) * (len(pairs) - 1)
+    return followed > least * len(pairs) or by_turns > (least + _ALTERNATING_MARGIN) * (len(pairs) - 1)
 
 
-def _is_of_known_words(text: str) -> bool:
+def _has_only_common_words(text: str) -> bool:
     word = text.rstrip("0123456789!@#$%^&*?._-").lower()
-    plain = "".join(filter(str.isalpha, word.translate(_LETTERS_OF_SIGNS)))
-    return _WORDS_OF_PASSWORDS.fullmatch(plain) is not None or _WORDS_OF_PASSWORDS.fullmatch(word) is not None
+    plain = "".join(filter(str.isalpha, word.translate(_LEETSPEAK)))
+    return _PASSWORD_WORDS.fullmatch(plain) is not None or _PASSWORD_WORDS.fullmatch(word) is not None

@@ -28,26 +28,26 @@ class MarkedPattern:
         self._compiled: re.Pattern[str] | None = None
 
     def match(self, text: str) -> re.Match[str] | None:
-        pattern = self._compiled or self._needed_by(text)
+        pattern = self._compiled or self._compile_if_needed(text)
         return None if pattern is None else pattern.match(text)
 
     def fullmatch(self, text: str) -> re.Match[str] | None:
-        pattern = self._compiled or self._needed_by(text)
+        pattern = self._compiled or self._compile_if_needed(text)
         return None if pattern is None else pattern.fullmatch(text)
 
     def search(self, text: str) -> re.Match[str] | None:
-        pattern = self._compiled or self._needed_by(text)
+        pattern = self._compiled or self._compile_if_needed(text)
         return None if pattern is None else pattern.search(text)
 
     def finditer(self, text: str) -> Iterator[re.Match[str]]:
-        pattern = self._compiled or self._needed_by(text)
+        pattern = self._compiled or self._compile_if_needed(text)
         return iter(()) if pattern is None else pattern.finditer(text)
 
     def sub(self, new: str | Callable[[re.Match[str]], str], text: str) -> str:
-        pattern = self._compiled or self._needed_by(text)
+        pattern = self._compiled or self._compile_if_needed(text)
         return text if pattern is None else pattern.sub(new, text)
 
-    def _needed_by(self, text: str) -> re.Pattern[str] | None:
+    def _compile_if_needed(self, text: str) -> re.Pattern[str] | None:
         """The compiled expression; ``None`` if the text lacks a mark."""
         if text.isascii() or not self._ignores_case:  # `re` takes a long s (U+017F) for an s; `str.lower` does not
             text = text.lower() if self._ignores_case else text

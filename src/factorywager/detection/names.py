@@ -40,7 +40,7 @@ _QUALIFIERS: Final = _words(
     "private readonly rw ro master replica eu us asia east west a b"
 )
 # KEY after one of these names no secret.
-_KEYS_OF_OTHER_KINDS: Final = _words(
+_NON_SECRET_KEY_KINDS: Final = _words(
     "public recv foreign ref parameter option sort partition hash range cache group object host lookup idempotency "
     "routing map event query row "
     "unique record column index publishable anon site translation message i18n locale metric label tag field "
@@ -48,11 +48,11 @@ _KEYS_OF_OTHER_KINDS: Final = _words(
     "right enter space page path prefix fingerprint context project issue compare distribution document result"
 )
 # A token after one of these names is not a secret, but a place in a list, or what makes a request unique.
-_TOKENS_OF_OTHER_KINDS: Final = _words(
+_NON_SECRET_TOKEN_KINDS: Final = _words(
     "public request change next page continuation sync action pagination idempotency cancellation csrf xsrf starting "
     "authenticity output input lock sequence"
 )
-_KINDS_OF_KEYS: Final = _words(
+_SECRET_KEY_KINDS: Final = _words(
     "api access secret private preshared signing encryption master account license ssh service storage shared session "
     "auth deploy refresh admin app server hmac aes tls ssl"
 )
@@ -85,7 +85,7 @@ _FOLDERS: Final = ("/run/", "/etc/", "/home/", "/Users/", "/opt/", "/var/", "/us
 _HARMLESS_NAMES: Final = ("pwd", "oldpwd", "publickeytoken")  # a shell's working directories (POSIX); a name in .NET
 
 # Words that are written together: PGPASSWORD, DBPASS, AUTHTOKEN, ACCESSKEY.
-_JOINED: Final = MarkedPattern(
+_COMPOUND: Final = MarkedPattern(
     r"(?P<before>[a-z]{0,40}?)(?P<word>password|passwd|passphrase|passcode|passwort|pwd|secret|token|credential)s?"
     r"(?P<after>[a-z]{0,40})"
     r"|(?P<kind>api|access|secret|private|preshared|encryption|encrypt|signing|sign|license|auth|master|account|session|service"
@@ -96,7 +96,7 @@ _JOINED: Final = MarkedPattern(
     r"|device|account|service|backup|archive|zip|pdf|jks|tls|ssl|pop|irc)(?!auth|psk))(?P<pass>pass|pw|psk|auth)",
     ("pass", "pw", "secret", "token", "credential", "key", "psk", "auth"),
 )
-_NO_JOINT: Final = _words(
+_NOT_COMPOUNDS: Final = _words(
     "tokenizer tokenize tokenized tokenizers tokenization secretary passwordless secretion detokenize bypass compass "
     "authority xauthority"
 )
@@ -111,16 +111,16 @@ _PLAIN: Final = MarkedPattern(
 )
 
 
-def named(key: str, text: str) -> bool | None:
+def classify_name(key: str, text: str) -> bool | None:
     """Whether the name belongs to a secret (true) or to configuration (false); ``None`` if it shows neither."""
     if key.lower() in _HARMLESS_NAMES or _NAMES_OF_SECRETS.search(key[-512:]):
         return False
-    words = [part for word in _WORD.findall(key[-512:]) for part in _parts(word.lower())]
+    words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
     passed: list[str] = []  # the words after the current one, none of which is telling
     for at in range(len(words) - 1, -1, -1):
         qualified = all(each.isdigit() or each in _QUALIFIERS for each in passed)
-        verdict = _verdict(words[: at + 1], text, last=qualified, alone=alone)
+        verdict = _classify_last_word(words[: at + 1], text, last=qualified, alone=alone)
         if verdict is not None:
             return verdict
         passed.append(words[at])
@@ -129,13 +129,13 @@ def named(key: str, text: str) -> bool | None:
 
 def explains_random_value(key: str) -> bool:
     """Whether a setting's name leads one to expect a random value, as CLIENT_ID does and PRIMARY_KEY does not."""
-    words = [part for word in _WORD.findall(key[-512:]) for part in _parts(word.lower())]
-    kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _KEYS_OF_OTHER_KINDS, _TOKENS_OF_OTHER_KINDS)
+    words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
+    kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _NON_SECRET_KEY_KINDS, _NON_SECRET_TOKEN_KINDS)
     telling = next((word for word in reversed(words) if any(word in each for each in kinds)), None)
     return telling is None or telling in _RANDOM_BY_NATURE
 
 
-def _verdict(words: Sequence[str], text: str, *, last: bool, alone: bool) -> bool | None:
+def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: bool) -> bool | None:
     """Whether the last of these words is that of a secret; ``None`` if it is not telling.
 
     Args:
@@ -146,12 +146,12 @@ def _verdict(words: Sequence[str], text: str, *, last: bool, alone: bool) -> boo
     if (
         last
         and word in ("key", "keys")
-        and (before in _KINDS_OF_KEYS or (alone and "jwt" in words) or "inngest" in words)
+        and (before in _SECRET_KEY_KINDS or (alone and "jwt" in words) or "inngest" in words)
     ):
         return True
     if last and word in ("key", "keys") and before and not alone:
-        return None if before.isdigit() else before not in _KEYS_OF_OTHER_KINDS  # S3_KEY, KEYS_1_KEY
-    if word in ("token", "tokens") and ({"max", "min"} & set(words) or before in _TOKENS_OF_OTHER_KINDS):
+        return None if before.isdigit() else before not in _NON_SECRET_KEY_KINDS  # S3_KEY, KEYS_1_KEY
+    if word in ("token", "tokens") and ({"max", "min"} & set(words) or before in _NON_SECRET_TOKEN_KINDS):
         return False
     if word in _SECRET_WORDS:
         # a name may only begin like a secret's (SECRET_SANTA_DATE), so the value must not look like a setting
@@ -164,11 +164,11 @@ def _verdict(words: Sequence[str], text: str, *, last: bool, alone: bool) -> boo
     return False if word in _HARMLESS_WORDS else None
 
 
-def _parts(word: str) -> list[str]:
+def _split_compound(word: str) -> list[str]:
     """The words that one word is made of: ``pg`` and ``password``; or the word itself."""
-    if word in _NO_JOINT or word in _SECRET_WORDS or word in _WEAK_WORDS or word in _HARMLESS_WORDS:
+    if word in _NOT_COMPOUNDS or word in _SECRET_WORDS or word in _WEAK_WORDS or word in _HARMLESS_WORDS:
         return [word]
-    found = _JOINED.fullmatch(word)
+    found = _COMPOUND.fullmatch(word)
     if found is None:
         return [word]
     if found["word"] is None:

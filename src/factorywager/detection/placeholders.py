@@ -14,7 +14,7 @@ def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-_LONGEST: Final = 200  # characters; no source but judgement
+_MAX_LENGTH: Final = 200  # characters; no source but judgement
 _BLANK: Final = r"(?:x{3,}|\*+|\.{3,}|-+|_+|\?+|…)"
 _PLACEHOLDER_WORDS: Final = (
     r"change[-_ ]?(?:me|this|it|in[-_ ]?prod(?:uction)?)(?:[-_ ].{0,60})?"
@@ -50,12 +50,12 @@ def is_placeholder(text: str, *, example: bool = False) -> bool:
     Args:
         example: whether it is of an example file, in which ``password`` is one too.
     """
-    if len(text) > _LONGEST:
+    if len(text) > _MAX_LENGTH:
         return False
-    return _PLACEHOLDER.fullmatch(text) is not None or (example and _is_of_example(text))
+    return _PLACEHOLDER.fullmatch(text) is not None or (example and _is_example_value(text))
 
 
-def _is_of_example(text: str) -> bool:
+def _is_example_value(text: str) -> bool:
     word = text.lower().replace("-", "_")
     # AWS's documentation marks its keys: AKIAIOSFODNN7EXAMPLE, …EXAMPLEKEY
     return word in _EXAMPLE_WORDS or word.rstrip("0123456789!_") in _EXAMPLE_WORDS or "EXAMPLE" in text

@@ -1,6 +1,6 @@
 """`CredentialPosition`: a place in code, a command or a document where a credential is expected.
 
-`SECRETS` are the values of a Kubernetes Secret, which are secret by definition, whatever their names are.
+`KUBERNETES_SECRETS` are the values of a Kubernetes Secret, which are secret by definition, whatever their names are.
 
 .. versionadded:: 1.4
 """
@@ -14,10 +14,10 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Final
 
-from .heuristics import Look, look
-from .tokens import known
+from .heuristics import Appearance, classify_value
+from .tokens import identify_token
 
-_LONGEST: Final = 900  # bytes on each side of a mark
+_MAX_CONTEXT: Final = 900  # bytes on each side of a mark
 
 # A value in quotation marks, which may be escaped, or without them.
 QUOTED: Final = (
@@ -29,7 +29,7 @@ _GROUPS: Final = ("double", "single", "back", "bare")
 _ARGUMENTS: Final = re.compile(rb"[\"']([^\s\"']{6,200})[\"']")
 
 
-class Position:
+class CredentialPosition:
     """A place for a credential.
 
     Attributes:
@@ -42,7 +42,7 @@ class Position:
     """
 
     def __init__(
-        self, what: str, marks: tuple[str, ...], rest: str, *, before: str = "", least: Look = Look.PASSWORD
+        self, what: str, marks: tuple[str, ...], rest: str, *, before: str = "", least: Appearance = Appearance.PASSWORD
     ) -> None:
         self.what = what
         self.marks = marks
@@ -58,18 +58,18 @@ class Position:
     def secrets(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The spans of the credentials that belong to the mark that ends at a position."""
         for at, value in self.values(data, end):
-            if look(value.decode("utf-8", "replace")) >= self._least:
+            if classify_value(value.decode("utf-8", "replace")) >= self._least:
                 yield at, at + len(value)
                 return
 
     def values(self, data: bytes, end: int) -> Iterator[tuple[int, bytes]]:
         """Each text that may be the credential, and its position."""
         rest, before = self._expressions
-        found = rest.match(data, end, end + _LONGEST)
+        found = rest.match(data, end, end + _MAX_CONTEXT)
         if found is None:
             return
         if before is not None:
-            start = before.search(data, max(0, end - _LONGEST), end)
+            start = before.search(data, max(0, end - _MAX_CONTEXT), end)
             if start is None:
                 return
             found = start if before.groupindex else found
@@ -81,7 +81,7 @@ class Position:
         yield found.start(group), found[group].rstrip(b".,:") if group == "bare" else found[group]
 
 
-def ends_of(marks: Iterable[str], data: bytes) -> Iterator[int]:
+def find_mark_ends(marks: Iterable[str], data: bytes) -> Iterator[int]:
     """The end of each occurrence of one of the texts."""
     for mark in marks:
         text = mark.encode()
@@ -91,7 +91,7 @@ def ends_of(marks: Iterable[str], data: bytes) -> Iterator[int]:
             at = data.find(text, at + 1)
 
 
-_LONGEST_MANIFEST: Final = 12_000  # bytes of a document on each side of its kind
+_MAX_MANIFEST_CONTEXT: Final = 12_000  # bytes of a document on each side of its kind
 _DOCUMENTS: Final = re.compile(rb"(?m)^---")
 _DATA: Final = re.compile(rb"(?m)^([ \t]{0,12})[\"']?(?:data|stringData)[\"']?[ \t]{0,3}:[ \t]{0,3}\{?[ \t]{0,3}\r?$")
 _MEMBER: Final = re.compile(
@@ -100,12 +100,12 @@ _MEMBER: Final = re.compile(
 )
 
 
-class _Secrets(Position):
+class _KubernetesSecret(CredentialPosition):
     def secrets(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The values of the manifest whose kind ends at a position."""
         if data[end : end + 1].isalnum():
             return
-        first, last = max(0, end - _LONGEST_MANIFEST), min(len(data), end + _LONGEST_MANIFEST)
+        first, last = max(0, end - _MAX_MANIFEST_CONTEXT), min(len(data), end + _MAX_MANIFEST_CONTEXT)
         borders = [first, last, *(each.start() for each in _DOCUMENTS.finditer(data, first, last))]
         first = max(border for border in borders if border < end)
         last = min(border for border in borders if border >= end)
@@ -133,11 +133,11 @@ def _is_secret(text: str) -> bool:
     """Whether a value, which may be in base64, is more than a word or a setting."""
     with suppress(ValueError):  # not base64, not ASCII, or no text within
         text = b64decode(text, validate=True).decode().strip()
-    if known(text) is not None:
+    if identify_token(text) is not None:
         return True
-    return not any(character.isspace() for character in text) and look(text) >= Look.PASSWORD
+    return not any(character.isspace() for character in text) and classify_value(text) >= Appearance.PASSWORD
 
 
 _KINDS: Final = ("kind: Secret", 'kind: "Secret"', "kind: 'Secret'", '"kind": "Secret"', '"kind":"Secret"')
 
-SECRETS: Final = (_Secrets("value of a Kubernetes Secret", _KINDS, ""),)
+KUBERNETES_SECRETS: Final = (_KubernetesSecret("value of a Kubernetes Secret", _KINDS, ""),)

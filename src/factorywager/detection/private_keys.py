@@ -9,9 +9,9 @@ import re
 from binascii import a2b_base64
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-Protection: TypeAlias = Literal["none", "passphrase", "hardware"]
+KeyProtection: TypeAlias = Literal["none", "passphrase", "hardware"]
 
-LONGEST_KEY: Final = 14_000  # bytes; a 16,384-bit RSA key has 12,700
+MAX_KEY_SIZE: Final = 14_000  # bytes; a 16,384-bit RSA key has 12,700
 _FRAGMENT: Final = 256  # bytes that count as the key if it has no footer
 
 _HEADER: Final = re.compile(rb"-----BEGIN ((?:[A-Z0-9]{2,10} ){0,2})PRIVATE KEY(?: BLOCK)?-----|PuTTY-User-Key-File-")
@@ -24,7 +24,7 @@ _BODY: Final = re.compile(rb"\s*+(?:[A-Za-z-]++: [^\n]*+\s*+)*+((?:[A-Za-z0-9+/=
 _PUTTY_CIPHER: Final = re.compile(rb"Encryption: aes")
 
 
-class PrivateKey(NamedTuple):
+class DetectedKey(NamedTuple):
     """A key in a text.
 
     Attributes:
@@ -32,37 +32,37 @@ class PrivateKey(NamedTuple):
     """
 
     body: bytes
-    protection: Protection
+    protection: KeyProtection
 
     def __repr__(self) -> str:
         return f"PrivateKey({self.protection!r})"
 
 
-def inspect_key(data: bytes, begin: int) -> PrivateKey | None:
+def inspect_key(data: bytes, begin: int) -> DetectedKey | None:
     """The PEM, OpenSSH or PuTTY key whose header starts at ``begin``; ``None`` if none does."""
     header = _HEADER.match(data, begin)
     if header is None:
         return None
-    footer = _FOOTER.search(data, header.end(), begin + LONGEST_KEY)
+    footer = _FOOTER.search(data, header.end(), begin + MAX_KEY_SIZE)
     text = data[header.end() : header.end() + _FRAGMENT if footer is None else footer.start()]
     body = _NOT_BASE64.sub(b"", text)
-    return PrivateKey(body, _find_protection(header[1], text, body))
+    return DetectedKey(body, _find_protection(header[1], text, body))
 
 
-def list_keys(data: bytes) -> list[PrivateKey]:
+def list_keys(data: bytes) -> list[DetectedKey]:
     """Every key in a text."""
     return [key for header in _HEADER.finditer(data) if (key := inspect_key(data, header.start())) is not None]
 
 
 def is_in_key(data: bytes, at: int) -> bool:
     """Whether a position is in the base64 of a PEM or OpenSSH key."""
-    begin = data.rfind(b"-----BEGIN ", max(0, at - LONGEST_KEY), at)
+    begin = data.rfind(b"-----BEGIN ", max(0, at - MAX_KEY_SIZE), at)
     header = None if begin < 0 else _HEADER.match(data, begin)
-    body = None if header is None else _BODY.match(data, header.end(), begin + LONGEST_KEY)
+    body = None if header is None else _BODY.match(data, header.end(), begin + MAX_KEY_SIZE)
     return body is not None and body.start(1) <= at < body.end(1)
 
 
-def _find_protection(label: bytes | None, text: bytes, body: bytes) -> Protection:
+def _find_protection(label: bytes | None, text: bytes, body: bytes) -> KeyProtection:
     if label is None:
         return "passphrase" if _PUTTY_CIPHER.search(text) else "none"
     if label == b"TSS2 ":  # wrapped by a TPM

@@ -13,7 +13,7 @@ from typing import Final
 # A bit for each three letters, from aaa to zzz: whether words have them.  Counted in 36,000 words of manual pages in
 # eleven languages, of documentation and of source code.  Of the threes that are drawn at random, 18 % are usual;
 # of those in words 93 %.
-_USUAL: Final = (
+_COMMON_TRIGRAMS: Final = (
     "eNp9VX1sU1UUP+/10r2R+ryvFOykkIIVNyGEP7dg4D64Gx0ZrJNBbBgwsAgJCWAIAYIZb6YE/kDSToZojBAzyDQm4hKjRhkdjs0IkZIsEKJm2AEz"
     "NNEqM7Oho577Xj9WIN6kH/e+c8/H7/zO79W/MrXlpWAg3fXmQO8zABCbsoh2jgKRwb1f5SDRpoFYdmnjtLRjbPwhGrBQj03Taeafiy3Bq01bTw++"
     "deo4D2uULgMGQCXCCbsbTmwmb8NRv8wIxIcTCxkFCjJ6P392AAiIxYnuocAIhfLtvQQUPGKckg91t07KYycTwpu1FGKIH/Xf2fhNK4huB6j5xm75"
@@ -32,36 +32,36 @@ _USUAL: Final = (
     "6ZIqFsU2T2bT95OMjfwf7iufPOP+EpdyCRN/MAVf8ZqvUFLCUQKYtY2BC+YIIoUisgUFi0Ywd9kqpEQZb/s/Lb4CYkOJIhK0TJ2EJb5CxZh57aUo"
     "42fA1FEqWfuYgPo/i2aAfw=="
 )
-_ENOUGH: Final = 5  # threes
+_MIN_TRIGRAMS: Final = 5  # threes
 _WORD: Final = 5  # threes that follow each other; in a longer text they do by chance
 _SHORT: Final = 16  # characters
 
 
 @cache
-def _usual() -> frozenset[str]:
+def _load_common_trigrams() -> frozenset[str]:
     import zlib
     from base64 import b64decode
 
-    bits = zlib.decompress(b64decode("".join(_USUAL)))
-    threes = enumerate(product(ascii_lowercase, repeat=3))
-    return frozenset("".join(three) for at, three in threes if bits[at >> 3] >> (at & 7) & 1)
+    bits = zlib.decompress(b64decode("".join(_COMMON_TRIGRAMS)))
+    trigrams = enumerate(product(ascii_lowercase, repeat=3))
+    return frozenset("".join(trigram) for at, trigram in trigrams if bits[at >> 3] >> (at & 7) & 1)
 
 
-def is_spelled(text: str) -> bool | None:
+def is_wordlike(text: str) -> bool | None:
     """Whether the letters of a text follow each other as in words; ``None`` if there are too few of them to tell."""
-    usual, lower = _usual(), text.lower()
-    threes = [lower[at : at + 3] for at in range(len(lower) - 2)]
-    letters = [three for three in threes if three.isalpha() and three.isascii()]
-    if len(letters) < _ENOUGH:
+    common, lower = _load_common_trigrams(), text.lower()
+    trigrams = [lower[at : at + 3] for at in range(len(lower) - 2)]
+    letters = [trigram for trigram in trigrams if trigram.isalpha() and trigram.isascii()]
+    if len(letters) < _MIN_TRIGRAMS:
         return None
-    if 2 * sum(three in usual for three in letters) > len(letters):
+    if 2 * sum(trigram in common for trigram in letters) > len(letters):
         return True
-    longest = max((len(tuple(run)) for known, run in groupby(threes, usual.__contains__) if known), default=0)
+    longest = max((len(tuple(run)) for known, run in groupby(trigrams, common.__contains__) if known), default=0)
     return longest >= (_WORD if len(text) <= _SHORT else 2 * _WORD)  # a word behind an abbreviation: `phpmyadmin`
 
 
 def is_word(letters: str) -> bool:
     """Whether most trigrams of a few letters are common, as in a single word."""
-    usual, lower = _usual(), letters.lower()
-    threes = [lower[at : at + 3] for at in range(len(lower) - 2)]
-    return 4 * sum(three in usual for three in threes) >= 3 * len(threes) > 0
+    common, lower = _load_common_trigrams(), letters.lower()
+    trigrams = [lower[at : at + 3] for at in range(len(lower) - 2)]
+    return 4 * sum(trigram in common for trigram in trigrams) >= 3 * len(trigrams) > 0

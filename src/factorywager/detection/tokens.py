@@ -13,7 +13,7 @@ from typing import Final
 
 from ..model.named_tuple import NamedTuple
 from .credential_patterns import PATTERNS
-from .spelling import is_spelled
+from .spelling import is_wordlike
 
 # No part of a word, except in an escape of JSON, of a URL or of a terminal.
 _BEFORE: Final = (
@@ -22,12 +22,12 @@ _BEFORE: Final = (
 )
 _WEAK_MARK: Final = 2  # characters
 _ENOUGH_DIGITS: Final = 4  # in these, which no words have
-_DRAWN: Final = 24  # characters at the end of a credential that a generator draws
+_RANDOM_TAIL: Final = 24  # characters at the end of a credential that a generator draws
 
 HEADLESS: Final = "private key without a header"
 
 
-class Token(NamedTuple):
+class TokenKind(NamedTuple):
     """One kind of credential.
 
     Attributes:
@@ -56,9 +56,9 @@ class Token(NamedTuple):
         """Whether a text of this shape is a credential: with a weak mark, words can have the same shape."""
         if not self.is_weak:
             return True
-        drawn = text[-_DRAWN:]
+        drawn = text[-_RANDOM_TAIL:]
         digits = sum(character.isdigit() for character in drawn)
-        return digits >= _ENOUGH_DIGITS or (digits > 0 and not is_spelled(drawn))
+        return digits >= _ENOUGH_DIGITS or (digits > 0 and not is_wordlike(drawn))
 
 
 _GITHUB: Final = "Delete it in GitHub under Settings, Developer settings, and check the security log."
@@ -69,109 +69,115 @@ _REVOKE: Final = "Revoke it in your {} account settings, then create a new one."
 _GITLAB: Final = "Revoke it in GitLab under the access tokens of the user, group or project."
 
 _MARKED: Final = (
-    Token("GitHub personal access token", ("ghp_",), r"ghp_[A-Za-z0-9]{36,251}", _GITHUB),
-    Token("GitHub OAuth token", ("gho_",), r"gho_[A-Za-z0-9]{36,251}", _GITHUB),
-    Token(
+    TokenKind("GitHub personal access token", ("ghp_",), r"ghp_[A-Za-z0-9]{36,251}", _GITHUB),
+    TokenKind("GitHub OAuth token", ("gho_",), r"gho_[A-Za-z0-9]{36,251}", _GITHUB),
+    TokenKind(
         "GitHub app token",
         ("ghu_", "ghs_"),
         # since April 2026, some are the app's ID and a JWT of some 500 characters (github.blog/changelog)
         r"gh[us]_(?:[A-Za-z0-9]{36,251}|[A-Za-z0-9]{1,40}_eyJ[A-Za-z0-9_-]{10,255}(?:\.[A-Za-z0-9_-]{20,1024}){2})",
         _GITHUB,
     ),
-    Token("GitHub refresh token", ("ghr_",), r"ghr_[A-Za-z0-9]{36,251}", _GITHUB),
-    Token("GitHub fine-grained token", ("github_pat_",), r"github_pat_[A-Za-z0-9_]{59,255}", _GITHUB),
-    Token("GitLab token", ("glpat-",), r"glpat-[A-Za-z0-9_.-]{20,255}", _GITLAB),
-    Token("GitLab deploy token", ("gldt-",), r"gldt-[A-Za-z0-9_-]{20,64}", _GITLAB),
-    Token("GitLab runner token", ("glrt-", "glrtr-"), r"glrtr?-[A-Za-z0-9_.-]{20,255}", _GITLAB),
-    Token(
+    TokenKind("GitHub refresh token", ("ghr_",), r"ghr_[A-Za-z0-9]{36,251}", _GITHUB),
+    TokenKind("GitHub fine-grained token", ("github_pat_",), r"github_pat_[A-Za-z0-9_]{59,255}", _GITHUB),
+    TokenKind("GitLab token", ("glpat-",), r"glpat-[A-Za-z0-9_.-]{20,255}", _GITLAB),
+    TokenKind("GitLab deploy token", ("gldt-",), r"gldt-[A-Za-z0-9_-]{20,64}", _GITLAB),
+    TokenKind("GitLab runner token", ("glrt-", "glrtr-"), r"glrtr?-[A-Za-z0-9_.-]{20,255}", _GITLAB),
+    TokenKind(
         "GitLab job token", ("glcbt-",), r"glcbt-[A-Za-z0-9_-]{20,255}", "It expires with its CI job; cancel the job."
     ),
-    Token("AWS access key id", ("AKIA", "ASIA"), r"A[KS]IA[A-Z2-7]{16}", _AWS),
-    Token(
+    TokenKind("AWS access key id", ("AKIA", "ASIA"), r"A[KS]IA[A-Z2-7]{16}", _AWS),
+    TokenKind(
         "Slack token", ("xox",), r"xox(?:[bep]-[0-9A-F]{8,14}-[A-Za-z0-9-]{16,255}|[aors]-[A-Za-z0-9-]{16,255})", _SLACK
     ),
-    Token("Slack app token", ("xapp-",), r"xapp-[0-9]-[A-Za-z0-9-]{20,255}", _SLACK),
-    Token(
+    TokenKind("Slack app token", ("xapp-",), r"xapp-[0-9]-[A-Za-z0-9-]{20,255}", _SLACK),
+    TokenKind(
         "Slack webhook",
         ("hooks.slack.com/services/",),
         r"https?://hooks\.slack\.com/services/[A-Za-z0-9]{8,12}/[A-Za-z0-9]{8,12}/[A-Za-z0-9]{20,32}",
         "Remove the webhook on the app's page in Slack, then add a new one.",
     ),
-    Token("Stripe secret key", ("sk_live_", "sk_test_"), r"sk_(?:live|test)_[A-Za-z0-9]{10,255}", _STRIPE),
-    Token("Stripe restricted key", ("rk_live_", "rk_test_"), r"rk_(?:live|test)_[A-Za-z0-9]{10,255}", _STRIPE),
-    Token("Stripe webhook secret", ("whsec_",), r"whsec_[A-Za-z0-9+/=]{24,88}", _STRIPE),
-    Token(
+    TokenKind("Stripe secret key", ("sk_live_", "sk_test_"), r"sk_(?:live|test)_[A-Za-z0-9]{10,255}", _STRIPE),
+    TokenKind("Stripe restricted key", ("rk_live_", "rk_test_"), r"rk_(?:live|test)_[A-Za-z0-9]{10,255}", _STRIPE),
+    TokenKind("Stripe webhook secret", ("whsec_",), r"whsec_[A-Za-z0-9+/=]{24,88}", _STRIPE),
+    TokenKind(
         "npm token", ("npm_",), r"npm_[A-Za-z0-9]{36,64}", "Revoke it with `npm token revoke`, or under Access Tokens."
     ),
-    Token(
+    TokenKind(
         "PyPI token", ("pypi-",), r"pypi-[A-Za-z0-9_-]{50,512}", "Remove it in PyPI under Account settings, API tokens."
     ),
-    Token(
+    TokenKind(
         "crates.io token", ("cio",), r"cio[A-Za-z0-9]{32}", "Revoke it in crates.io under Account Settings, API Tokens."
     ),
-    Token("RubyGems key", ("rubygems_",), r"rubygems_[a-f0-9]{48}", "Delete it in RubyGems under Settings, API keys."),
-    Token(
+    TokenKind(
+        "RubyGems key", ("rubygems_",), r"rubygems_[a-f0-9]{48}", "Delete it in RubyGems under Settings, API keys."
+    ),
+    TokenKind(
         "Docker token",
         ("dckr_pat_", "dckr_oat_"),
         r"dckr_[op]at_[A-Za-z0-9_-]{20,64}",
         "Delete it in Docker Hub under Account settings, Personal access tokens.",
     ),
-    Token("Google API key", ("AIza",), r"AIza[A-Za-z0-9_-]{35}", "Delete it in the Cloud console under Credentials."),
-    Token(
+    TokenKind(
+        "Google API key", ("AIza",), r"AIza[A-Za-z0-9_-]{35}", "Delete it in the Cloud console under Credentials."
+    ),
+    TokenKind(
         "Google OAuth secret",
         ("GOCSPX-",),
         r"GOCSPX-[A-Za-z0-9_-]{28}",
         "Add a new secret to the OAuth client in the Cloud console, then disable the old one.",
     ),
-    Token("Google access token", ("ya29.",), r"ya29\.[A-Za-z0-9_-]{20,1024}", "Revoke it with `gcloud auth revoke`."),
-    Token(
+    TokenKind(
+        "Google access token", ("ya29.",), r"ya29\.[A-Za-z0-9_-]{20,1024}", "Revoke it with `gcloud auth revoke`."
+    ),
+    TokenKind(
         "OpenAI key",
         ("sk-proj-", "sk-svcacct-", "sk-admin-", "sk-None-", "T3BlbkFJ"),
         r"sk-(?:(?:proj|svcacct|admin|None)-[A-Za-z0-9_-]{20,255}|[A-Za-z0-9]{20}T3BlbkFJ[A-Za-z0-9]{20})",
         "Delete it on OpenAI's API keys page.",
     ),
-    Token(
+    TokenKind(
         "Anthropic key",
         ("sk-ant-",),
         r"sk-ant-[a-z]{2,6}[0-9]{2,3}-[A-Za-z0-9_-]{80,120}AA",
         "Delete it in Anthropic's console under API keys.",
     ),
-    Token("Hugging Face token", ("hf_",), r"hf_[A-Za-z]{34}", "Invalidate it in Hugging Face under Access Tokens."),
-    Token(
+    TokenKind("Hugging Face token", ("hf_",), r"hf_[A-Za-z]{34}", "Invalidate it in Hugging Face under Access Tokens."),
+    TokenKind(
         "SendGrid key",
         ("SG.",),
         r"SG\.[A-Za-z0-9_-]{22}\.[A-Za-z0-9_-]{43}",
         "Delete it in SendGrid under Settings, API Keys.",
     ),
-    Token("Twilio API key", ("SK",), r"SK[0-9a-f]{32}", "Delete it in the Twilio console under API keys."),
-    Token("Mailgun key", ("key-",), r"key-[0-9a-f]{32}", "Reset it in Mailgun under API security."),
-    Token(
+    TokenKind("Twilio API key", ("SK",), r"SK[0-9a-f]{32}", "Delete it in the Twilio console under API keys."),
+    TokenKind("Mailgun key", ("key-",), r"key-[0-9a-f]{32}", "Reset it in Mailgun under API security."),
+    TokenKind(
         "Telegram bot token",
         (":AA",),
         r"(?:bot)?[0-9]{8,10}:AA[A-Za-z0-9_-]{33}",
         "Ask BotFather for a new one with /revoke.",
     ),
-    Token(
+    TokenKind(
         "DigitalOcean token",
         ("dop_v1_", "doo_v1_", "dor_v1_"),
         r"do[opr]_v1_[a-f0-9]{64}",
         "Delete it in DigitalOcean under API, Tokens.",
     ),
-    Token(
+    TokenKind(
         "Shopify token",
         ("shpat_", "shpca_", "shppa_", "shpss_"),
         r"shp(?:at|ca|pa|ss)_[a-fA-F0-9]{32}",
         "Rotate it on the app's API credentials page in Shopify.",
     ),
-    Token("Vault token", ("hvs.", "hvb."), r"hv[sb]\.[A-Za-z0-9_-]{24,512}", "Revoke it with `bao token revoke`."),
-    Token(
+    TokenKind("Vault token", ("hvs.", "hvb."), r"hv[sb]\.[A-Za-z0-9_-]{24,512}", "Revoke it with `bao token revoke`."),
+    TokenKind(
         "Doppler token", ("dp.",), r"dp\.(?:pt|st|ct|sa|scim|audit)\.[A-Za-z0-9_.-]{40,128}", "Revoke it in Doppler."
     ),
-    Token("Linear key", ("lin_api_",), r"lin_api_[A-Za-z0-9]{40}", "Revoke it in Linear under Settings, API."),
-    Token(
+    TokenKind("Linear key", ("lin_api_",), r"lin_api_[A-Za-z0-9]{40}", "Revoke it in Linear under Settings, API."),
+    TokenKind(
         "Notion token", ("ntn_",), r"ntn_[0-9]{11}[A-Za-z0-9]{35}", "Refresh it on the integration's page in Notion."
     ),
-    Token(
+    TokenKind(
         "Age secret key",
         ("AGE-SECRET-KEY-1", "AGE-SECRET-KEY-PQ-1"),
         r"AGE-SECRET-KEY-(?:PQ-)?1[A-Z0-9]{58}",
@@ -204,26 +210,28 @@ APIS: Final = MappingProxyType(
 
 # kinds whose shape does not show the issuer
 GENERAL: Final = (
-    Token(
+    TokenKind(
         "JSON Web Token",
         ("eyJ",),
         r"eyJ[A-Za-z0-9_-]{10,4096}\.eyJ[A-Za-z0-9_-]{10,8192}\.[A-Za-z0-9_-]{10,1024}",
         "It is valid until its `exp` time. To revoke it earlier, rotate the signing key.",
     ),
-    Token(
+    TokenKind(
         "JSON Web Token in base64",
         ("ZXlK",),
         r"ZXlK[A-Za-z0-9+/_-]{60,4096}={0,2}",
         "It is valid until its `exp` time. To revoke it earlier, rotate the signing key.",
     ),
-    Token(
+    TokenKind(
         "private key",
         ("-----BEGIN ",),
         r"-----BEGIN (?:[A-Z0-9]{2,10} ){0,2}PRIVATE KEY(?: BLOCK)?-----",
         "Generate a new key pair, and remove the old public key wherever it is trusted.",
     ),
     *(
-        Token(name, marks, pattern, "Generate a new key pair, and remove the old public key wherever it is trusted.")
+        TokenKind(
+            name, marks, pattern, "Generate a new key pair, and remove the old public key wherever it is trusted."
+        )
         for name, marks, pattern in (
             (
                 HEADLESS,  # the beginnings of PKCS #1 and #8 in base64
@@ -261,7 +269,7 @@ GENERAL: Final = (
             ("Nostr private key", ("nsec1",), r"nsec1[a-z0-9]{58}"),
         )
     ),
-    Token(
+    TokenKind(
         "URL with a password",
         ("://",),
         r"[A-Za-z][A-Za-z0-9+.-]{1,20}://[^\s/?#:@\"'<>]{0,256}:[^\s/?@\"'<>]{1,512}@[^\s/?#@:\"'<>]{1,253}",
@@ -272,7 +280,7 @@ GENERAL: Final = (
 TOKENS: Final = (
     *_MARKED,
     *(
-        Token(f"{shape.issuer} {shape.what}", shape.marks, shape.pattern, _REVOKE.format(shape.issuer))
+        TokenKind(f"{shape.issuer} {shape.what}", shape.marks, shape.pattern, _REVOKE.format(shape.issuer))
         for shape in PATTERNS
     ),
     *GENERAL,
@@ -280,40 +288,42 @@ TOKENS: Final = (
 
 
 @cache
-def expression_of(token: Token) -> re.Pattern[str]:
+def compile_token_pattern(token: TokenKind) -> re.Pattern[str]:
     """The kind's expression over text, compiled on first use, because there are hundreds."""
     return re.compile(token.expression, re.ASCII)
 
 
 @cache
-def _of_bytes(expression: str) -> re.Pattern[bytes]:
+def _compile_for_bytes(expression: str) -> re.Pattern[bytes]:
     return re.compile(expression.encode())
 
 
 _MARKS: Final = tuple((mark, number) for number, token in enumerate(TOKENS) for mark in token.marks)
 
 
-def marked(text: str) -> list[Token]:
+def find_candidate_kinds(text: str) -> list[TokenKind]:
     """Return the kinds whose literal marker occurs in the text: a cheap filter before the regular expressions."""
     return [TOKENS[number] for number in dict.fromkeys([number for mark, number in _MARKS if mark in text])]
 
 
-def known(text: str) -> Token | None:
+def identify_token(text: str) -> TokenKind | None:
     """The first kind of credential whose shape occurs in the text, or ``None``."""
-    for token in marked(text):
-        if any(token.is_match(found[0]) for found in expression_of(token).finditer(text)):
+    for token in find_candidate_kinds(text):
+        if any(token.is_match(found[0]) for found in compile_token_pattern(token).finditer(text)):
             return token
     return None
 
 
-def find_all(text: str) -> list[tuple[Token, str]]:
+def find_all(text: str) -> list[tuple[TokenKind, str]]:
     """Every credential of a known shape in the text, with its kind, in the text's order."""
-    found = [(match, token) for token in marked(text) for match in expression_of(token).finditer(text)]
+    found = [
+        (match, token) for token in find_candidate_kinds(text) for match in compile_token_pattern(token).finditer(text)
+    ]
     found.sort(key=lambda each: each[0].start())
     return [(token, match[0]) for match, token in found if token.is_match(match[0])]
 
 
-def known_in(value: memoryview) -> Token | None:
+def identify_token_in_buffer(value: memoryview) -> TokenKind | None:
     """Like `identify_token`, for a value in locked memory, without copying it. Kinds with weak markers are skipped.
 
     .. versionadded:: 1.4
@@ -322,7 +332,7 @@ def known_in(value: memoryview) -> Token | None:
         return None
     for token in TOKENS:
         marked = not token.is_weak and any(re.search(re.escape(mark.encode()), value) for mark in token.marks)
-        if marked and _of_bytes(token.expression).search(value):
+        if marked and _compile_for_bytes(token.expression).search(value):
             return token
     return None
 

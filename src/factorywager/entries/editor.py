@@ -17,15 +17,15 @@ from time import monotonic
 from typing import Final
 
 from ..errors import ArgumentValueError, PlatformError, TooLongError
-from ..transports.files.descriptor import as_written, written
-from ..transports.files.reading import read_found
+from ..transports.files.descriptor import add_line_ending, find_value_span
+from ..transports.files.reading import read_regular_file
 from ..transports.launch import NotStartedError, Program
 from ..transports.supervision.private_folder import open_private_folder
 
-_LONGEST: Final = 1 << 20  # bytes, as on standard input
-_MOST_AROUND: Final = 5  # bytes: a byte-order mark, and the line end of Windows
+_MAX_TEXT_SIZE: Final = 1 << 20  # bytes, as on standard input
+_MAX_OVERHEAD: Final = 5  # bytes: a byte-order mark, and the line end of Windows
 
-_QUICK: Final = 1.0  # seconds; nobody edits faster.  chezmoi's `edit.minDuration` has the same default
+_MIN_EDIT_DURATION: Final = 1.0  # seconds; nobody edits faster.  chezmoi's `edit.minDuration` has the same default
 _NEEDS_SHELL: Final = re.compile(r"[~$`|&;<>()*?\[]|^\s*\w+=")  # quotes and spaces alone need none
 _ASSIGNMENT: Final = re.compile(r"\w+=")
 
@@ -33,7 +33,7 @@ _VIM: Final = "silent! set noswapfile nobackup nowritebackup noundofile"
 _EMACS: Final = "(setq make-backup-files nil auto-save-default nil auto-save-list-file-prefix nil create-lockfiles nil)"
 
 
-def _code(folder: str) -> list[str]:
+def _vscode_options(folder: str) -> list[str]:
     # it keeps copies of what it saves below the user's directory, and extensions may send the text elsewhere
     options = ["--wait", "--new-window", "--disable-extensions", "--no-cached-data"]  # that cache has some 50 MB
     return [*options, "--user-data-dir", f"{folder}/code"]
@@ -47,8 +47,8 @@ _OPTIONS: Final[Mapping[str, Callable[[str], Sequence[str]]]] = {
     "nano": lambda _: ("--ignorercfiles",),
     "emacsclient": lambda _: (),  # it asks an emacs that runs already, and would evaluate the file's name after --eval
     "emacs": lambda _: ("--eval", _EMACS),
-    "code": _code,
-    "codium": _code,
+    "code": _vscode_options,
+    "codium": _vscode_options,
 }
 
 
@@ -100,23 +100,23 @@ class Editor:
             PlatformError: the editor cannot be started, or reports a failure, or has removed the file.
             TooLongError: the text is too long.
         """
-        path = self._files.put(self._name, as_written(value), 0o600)
+        path = self._files.put(self._name, add_line_ending(value), 0o600)
         folder = os.path.dirname(path)
         started = monotonic()
         try:
             status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
         except NotStartedError as error:
             raise PlatformError(str(error), hint="set VISUAL or EDITOR to your editor's command") from None
-        self.was_quick = monotonic() - started < _QUICK
+        self.was_quick = monotonic() - started < _MIN_EDIT_DURATION
         if status:
             raise PlatformError(f"{self.program} exited with an error; nothing was changed")
         try:
-            text = read_found(path, _LONGEST + _MOST_AROUND + 1)
+            text = read_regular_file(path, _MAX_TEXT_SIZE + _MAX_OVERHEAD + 1)
         except OSError:
             raise PlatformError(f"{self.program} moved or deleted the temporary file; nothing was changed") from None
-        is_cut, text = len(text) > _LONGEST + _MOST_AROUND, _extract_value(text, value)
-        if is_cut or len(text) > _LONGEST:
-            raise TooLongError(f"the text is longer than {_LONGEST:,} bytes; nothing was changed")
+        is_cut, text = len(text) > _MAX_TEXT_SIZE + _MAX_OVERHEAD, _extract_value(text, value)
+        if is_cut or len(text) > _MAX_TEXT_SIZE:
+            raise TooLongError(f"the text is longer than {_MAX_TEXT_SIZE:,} bytes; nothing was changed")
         return text
 
     def _options(self, folder: str) -> Sequence[str]:
@@ -157,7 +157,7 @@ def _extract_value(saved: bytes, before: bytes) -> bytes:
     if os.name == "nt" and saved.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
         with suppress(UnicodeError):  # then it is rejected as a value
             saved = saved.decode("utf-16").encode()
-    text = saved[slice(*written(saved, len(saved)))]
+    text = saved[slice(*find_value_span(saved, len(saved)))]
     if os.name != "nt":
         return text
     plain = text.replace(b"\r\n", b"\n")

@@ -7,17 +7,24 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..chain import NOT_FOUND
-from ..detection.tokens import known
+from ..detection.tokens import identify_token
 from ..errors import FactoryWagerError, NotFoundError
 from ..model import Ref
-from ..model.ref import entry_name, listing, typed
-from ..model.reference import written
+from ..model.ref import entry_name, format_list_hint, format_ref_arguments
+from ..model.reference import format_reference
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
 from ..project.leftovers import find_used_place
-from ..project.naming import find_declared_variable, find_manifest, find_variable, format_command, select_service, words
+from ..project.naming import (
+    find_declared_variable,
+    find_manifest,
+    find_variable,
+    format_command,
+    format_command_argument,
+    select_service,
+)
 from .labels import label_secret
-from .whereabouts import advise, list_quietly
+from .whereabouts import improve_not_found_hint, list_quietly
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,7 +32,7 @@ if TYPE_CHECKING:
     from ..cli.session import Session
 
 _OR_IT: Final = ", or it "  # continues NOT_FOUND if a version was requested
-_CLOSE: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
+_SIMILARITY_CUTOFF: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
 
 
 def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
@@ -35,7 +42,7 @@ def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
             _reword_not_found(session, error, ref)
             return
         if isinstance(error, NotFoundError):
-            advise(session, error)
+            improve_not_found_hint(session, error)
         if hasattr(session.options, "name"):  # other commands may not have loaded the manifest
             _replace_message(error, f"{label_secret(session, ref)}: {error.message}")
             _shorten_hint(session, error, ref)
@@ -45,14 +52,14 @@ def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
     """Name the secret by its variable in the command that the hint suggests."""
     if error.hint is not None and (variable := find_declared_variable(session, ref)) is not None:
         for end in "` ":
-            error.hint = error.hint.replace(typed(ref) + end, variable + session.profile_option + end)
+            error.hint = error.hint.replace(format_ref_arguments(ref) + end, variable + session.profile_option + end)
 
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
     stored = list_quietly(session) if error.store == session.store else None
     if stored is not None and ref in stored and rest.startswith(_OR_IT):
-        error.hint = f"run `fw history {words(session, ref)}` to see its versions"
+        error.hint = f"run `fw history {format_command_argument(session, ref)}` to see its versions"
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
         return
     if stored is not None and rest.startswith(_OR_IT):
@@ -65,28 +72,32 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
         place += f" with profile {','.join(profiles)}"
     with suppress(FactoryWagerError):  # an invalid manifest, which the command did not need
         _improve_hint(session, error, ref, stored)
-    subject = f"named {name}" if known(ref.name) is None else "with that name (which looks like a secret value)"
+    subject = (
+        f"named {name}" if identify_token(ref.name) is None else "with that name (which looks like a secret value)"
+    )
     _replace_message(error, f"no secret {subject} in {place}{rest}")
 
 
 def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequence[Ref] | None) -> None:
-    if session.command == "restore" and known(ref.name) is None and _may_be_backup(ref.name):
+    if session.command == "restore" and identify_token(ref.name) is None and _may_be_backup(ref.name):
         error.hint = f"to restore a backup file, run `fw vault restore {quote_argument(ref.name)}`"
         return
-    if ref.service not in session.own or error.store != session.store:
+    if ref.service not in session.services or error.store != session.store:
         return
-    own = None if stored is None else [each for each in stored if each.service in session.own]
-    if error.hint == listing(session.store, ref):  # and not a command's own hint
+    own = None if stored is None else [each for each in stored if each.service in session.services]
+    if error.hint == format_list_hint(session.store, ref):  # and not a command's own hint
         error.hint = _advise_listing(session, own)
     is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
     if (inherited := _find_inherited(session, ref, own or ())) is not None:
-        error.hint = f"its value is inherited from another profile; to use that one, specify {written(inherited, None)}"
+        error.hint = (
+            f"its value is inherited from another profile; to use that one, specify {format_reference(inherited, None)}"
+        )
     elif (advice := _advise_source(session, ref)) is not None:
         error.hint = advice
     elif not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
         error.hint = f"did you mean {variable}?"
     else:
-        advise(session, error)
+        improve_not_found_hint(session, error)
 
 
 def _advise_source(session: Session, ref: Ref) -> str | None:
@@ -106,7 +117,7 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
 
 def _find_inherited(session: Session, ref: Ref, own: Sequence[Ref]) -> Ref | None:
     """The secret that the selected profile inherits in place of a missing one."""
-    candidates = (Ref(service, ref.name) for service in session.own if service != ref.service)
+    candidates = (Ref(service, ref.name) for service in session.services if service != ref.service)
     return next(
         (each for each in candidates if each in own and select_service(session, each.service) == ref.service), None
     )
@@ -135,7 +146,7 @@ def _suggest_variable(session: Session, ref: Ref, own: Sequence[Ref]) -> str | N
         return None
     names = [*manifest.declarations, *(each.name for each in own)]
     by_entry_name = {entry_name(name): name for name in reversed(names)}
-    near = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_CLOSE)
+    near = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
     return None if near is None else by_entry_name[near]
 
 

@@ -14,6 +14,6 @@ if TYPE_CHECKING:
 def label_secret(session: Session, ref: Ref) -> str:
     """A secret's name for a message.  The service is included unless it is the project's main service."""
     manifest = find_manifest(session)
-    if manifest is None or ref.service == session.shared or (variable := find_variable(session, ref)) is None:
+    if manifest is None or ref.service == session.shared_service or (variable := find_variable(session, ref)) is None:
         return str(ref)
     return variable if ref.service == manifest.service else f"{variable} ({ref.service})"

@@ -38,7 +38,7 @@ class EntryLocation(NamedTuple):
         return f"{self.ref} in {describe_store(self.operations.name)}"
 
 
-class Original(NamedTuple):
+class SourceEntry(NamedTuple):
     """A secret with its previous versions and dates, as read from the source.
 
     Attributes:
@@ -59,24 +59,24 @@ class Original(NamedTuple):
             value.wipe()
 
 
-def original(place: EntryLocation) -> Flow[Original]:
+def read_source_entry(location: EntryLocation) -> Flow[SourceEntry]:
     """Read an entry with all that is kept of it.
 
     Raises:
         NotFoundError: there is none.
     """
-    stored = place._replace(operations=place.operations.stored())
-    value = yield from stored.operations.require(place.ref)
+    stored = location._replace(operations=location.operations.stored())
+    value = yield from stored.operations.require(location.ref)
     if protected := is_protected(value):
-        value = yield from place.operations.require(place.ref)
-    info = yield from info_of(place)
-    former = yield from history(place if protected else stored)
-    return Original(value, former, info and info.modified, (info and info.expires) or value.expires, protected)
+        value = yield from location.operations.require(location.ref)
+    info = yield from find_entry_info(location)
+    former = yield from read_previous_versions(location if protected else stored)
+    return SourceEntry(value, former, info and info.modified, (info and info.expires) or value.expires, protected)
 
 
-def info_of(place: EntryLocation) -> Flow[Info | None]:
+def find_entry_info(location: EntryLocation) -> Flow[Info | None]:
     """An entry's dates; ``None`` if there is no such entry, or the store lists nothing."""
-    operations, ref = place
+    operations, ref = location
     try:
         infos = yield from operations.list(ref.service)
     except ArgumentValueError:
@@ -84,9 +84,9 @@ def info_of(place: EntryLocation) -> Flow[Info | None]:
     return next((info for info in infos if info.name == ref.name), None)
 
 
-def history(place: EntryLocation) -> Flow[list[Former]]:
+def read_previous_versions(location: EntryLocation) -> Flow[list[Former]]:
     """The former values that are kept of an entry, the oldest first."""
-    operations, ref = place
+    operations, ref = location
     found: list[Former] = []
     try:
         versions = yield from operations.versions(ref)
@@ -100,79 +100,81 @@ def history(place: EntryLocation) -> Flow[list[Former]]:
     return found
 
 
-def fitted(there: Original, operations: Operations) -> Flow[tuple[Original, list[str]]]:
+def fit_to_store(source_entry: SourceEntry, operations: Operations) -> Flow[tuple[SourceEntry, list[str]]]:
     """Return the part of a secret that a store can keep, and descriptions of what would be lost."""
     store, lost = (yield from operations.serving(operations.terms())), []
-    readable = [each for each in there.former if not is_protected(each.value)]
+    readable = [each for each in source_entry.former if not is_protected(each.value)]
     kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
-    if gone := len(there.former) - len(kept):
+    if gone := len(source_entry.former) - len(kept):
         lost.append(f"{gone} previous version{'' if gone == 1 else 's'}")
-        there = there._replace(former=kept)
-    if there.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
+        source_entry = source_entry._replace(former=kept)
+    if source_entry.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
         lost.append("the expiry date")
-        there = there._replace(expires=None)
-    return there, lost
+        source_entry = source_entry._replace(expires=None)
+    return source_entry, lost
 
 
-def bring(there: Original, place: EntryLocation) -> Flow[None]:
+def write_entry_copy(source_entry: SourceEntry, location: EntryLocation) -> Flow[None]:
     """Write a `SourceEntry` to a location, as far as its store supports that (see `fit_to_store`).
 
     Raises:
         PlatformError: the store does not return what was written.
     """
-    ref = place.ref
+    ref = location.ref
     # only a protected original has unlocked the key
-    operations = place.operations.protecting() if there.is_protected else place.operations.stored()
-    place = EntryLocation(operations, ref)
-    present, info = (yield from operations.get(ref)), (yield from info_of(place))
-    encrypts = there.is_protected or (present is not None and is_protected(present))
-    if present is None or present != there.value or (info is not None and info.expires != there.expires):
-        yield from overwrite(operations, ref, there.value, Options(expires=there.expires))
+    operations = location.operations.protecting() if source_entry.is_protected else location.operations.stored()
+    location = EntryLocation(operations, ref)
+    present, info = (yield from operations.get(ref)), (yield from find_entry_info(location))
+    encrypts = source_entry.is_protected or (present is not None and is_protected(present))
+    if present is None or present != source_entry.value or (info is not None and info.expires != source_entry.expires):
+        yield from overwrite(operations, ref, source_entry.value, Options(expires=source_entry.expires))
     if present is not None:
         present.wipe()
     store = yield from operations.serving(operations.terms())
-    if not _takes_history(store) or (there.former and (yield from _has(place, there.former))):
+    if not _takes_history(store) or (source_entry.former and (yield from _has_versions(location, source_entry.former))):
         return
-    former = [*there.former]
+    former = [*source_entry.former]
     for at, each in enumerate(former if encrypts else ()):
         former[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
 
     def inherit(store: Store, terms: Terms) -> Flow[None]:
         assert isinstance(store, TakesHistory)
-        return store.inherit(ref, former, there.since, terms)
+        return store.inherit(ref, former, source_entry.since, terms)
 
     yield from operations.administer(Verb.SET, inherit, *ref)
-    if former and not (yield from _has(EntryLocation(operations.stored(), ref), former)):
+    if former and not (yield from _has_versions(EntryLocation(operations.stored(), ref), former)):
         raise operations.error(PlatformError, "the store did not save the previous versions; nothing was deleted", ref)
 
 
-def bring_key(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
+def copy_protection_key(location: EntryLocation, copy: EntryLocation) -> Flow[None]:
     """Give the copy's store the key of a protected entry, unless it has a key of its own."""
     from ..protection.envelope import Envelope
     from ..protection.keys import read_records
 
     if not (yield from copy.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).active:
-        key_id = Envelope.parse((yield from place.operations.stored().require(place.ref))).key_id
-        record = (yield from place.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).find(key_id)
+        key_id = Envelope.parse((yield from location.operations.stored().require(location.ref))).key_id
+        record = (yield from location.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).find(key_id)
         yield from overwrite(copy.operations.internally("the key for protected secrets"), record.ref, record.encode())
 
 
-def bring_leak(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
+def copy_leak_records(location: EntryLocation, copy: EntryLocation) -> Flow[None]:
     """Mark the copy as leaked if the entry is: others have seen its value."""
-    known = [leak for leak in (yield from leaks.known(place.operations)) if leak.ref == place.ref and leak.is_open]
+    known = [
+        leak for leak in (yield from leaks.list_leaks(location.operations)) if leak.ref == location.ref and leak.is_open
+    ]
     for leak in known:
-        yield from leaks.note(copy.operations, {copy.ref: leak.where}, int(leak.found.timestamp()))
+        yield from leaks.record_leaks(copy.operations, {copy.ref: leak.where}, int(leak.found.timestamp()))
 
 
-def remove(place: EntryLocation, there: Original, copy: EntryLocation) -> Flow[None]:
+def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: EntryLocation) -> Flow[None]:
     """Delete an entry, whose value another one has.
 
     Raises:
         ConflictError: it has another value by now; both entries are there.
     """
-    operations, ref = place
+    operations, ref = location
     now = yield from operations.require(ref)
-    if now != there.value:
+    if now != source_entry.value:
         raise operations.error(
             ConflictError, f"the value changed during the move, so both this secret and {copy} were kept", ref
         )
@@ -181,8 +183,8 @@ def remove(place: EntryLocation, there: Original, copy: EntryLocation) -> Flow[N
     yield from leaks.move(operations, ref, copy.operations, copy.ref)
     left = yield from copy.operations.stored().get(copy.ref)
     if left is None:  # a store that takes the two names for one
-        operations = copy.operations.protecting() if there.is_protected else copy.operations
-        yield from overwrite(operations, copy.ref, there.value, Options(expires=there.expires))
+        operations = copy.operations.protecting() if source_entry.is_protected else copy.operations
+        yield from overwrite(operations, copy.ref, source_entry.value, Options(expires=source_entry.expires))
     else:
         left.wipe()
 
@@ -191,9 +193,9 @@ def _takes_history(store: Store) -> bool:
     return is_native(store.name) or isinstance(store, TakesHistory)
 
 
-def _has(place: EntryLocation, former: Sequence[Former]) -> Flow[bool]:
+def _has_versions(location: EntryLocation, former: Sequence[Former]) -> Flow[bool]:
     """Whether these are the latest former values of an entry."""
-    found = yield from history(place)
+    found = yield from read_previous_versions(location)
     same = [each.value for each in found[-len(former) :]] == [each.value for each in former]
     for each in found:
         each.value.wipe()

@@ -22,19 +22,19 @@ from ..operations.checked import overwrite
 from ..project.known_copies import redate_copy
 from ..stores.abilities import Former
 from ..stores.store import Options, Store, Terms
-from ..stores.whole import Copies, WholeEntry
+from ..stores.whole import FullEntry, TransfersFullEntries
 from .purging import find_runs, forget_runs, renew_history
 
 if TYPE_CHECKING:
-    from ..history.archived import Archived
+    from ..history.archived import HistoryStore
 
 _ATTEMPTS: Final = 3  # against another program that keeps writing the entry
 
 # A restore must take the new form of a value for the later one, also in a keyring that keeps whole seconds.
-_LATER: Final = timedelta(seconds=1)
+_DATE_OFFSET: Final = timedelta(seconds=1)
 
 
-class Plan(NamedTuple):
+class ProtectionPlan(NamedTuple):
     """What protecting an entry deletes.
 
     Attributes:
@@ -56,7 +56,7 @@ class Plan(NamedTuple):
         return len(self.readable) - (not is_protected(self.value))
 
 
-def plan_protection(operations: Operations, ref: Ref) -> Flow[Plan]:
+def plan_protection(operations: Operations, ref: Ref) -> Flow[ProtectionPlan]:
     """
     Raises:
         NotFoundError: there is no such entry.
@@ -75,12 +75,12 @@ def plan_protection(operations: Operations, ref: Ref) -> Flow[Plan]:
     readable = [each.value for each in (yield from _read_previous(operations, ref)) if not is_protected(each.value)]
     readable += [] if is_protected(value) else [value]
     if not readable:  # 1.4.0 left the undo data of integrations behind
-        return Plan(ref, value, (), (yield from find_runs(operations, ref, ())), is_leaked=False)
-    is_leaked = any(leak.ref == ref and not leak.is_revoked for leak in (yield from leaks.known(operations)))
-    return Plan(ref, value, readable, (yield from find_runs(operations, ref, readable)), is_leaked)
+        return ProtectionPlan(ref, value, (), (yield from find_runs(operations, ref, ())), is_leaked=False)
+    is_leaked = any(leak.ref == ref and not leak.is_revoked for leak in (yield from leaks.list_leaks(operations)))
+    return ProtectionPlan(ref, value, readable, (yield from find_runs(operations, ref, readable)), is_leaked)
 
 
-def protect_entry(operations: Operations, plan: Plan) -> Flow[None]:
+def protect_entry(operations: Operations, plan: ProtectionPlan) -> Flow[None]:
     """Encrypt an entry's value, and delete its readable versions, undo records and leak records."""
     operations, ref = operations.stored().declared(), plan.ref
     if plan.runs and not is_protected(plan.value):
@@ -107,7 +107,7 @@ def rewrite_entry(operations: Operations, ref: Ref, old: Secret, new: Secret) ->
     operations = operations.stored().declared()
     info = yield from _find_info(operations, ref)
     if (yield from operations.require(ref)) != old:
-        raise _changed(operations, ref)
+        raise _make_changed_error(operations, ref)
     yield from overwrite(operations.unprotecting(), ref, new, Options(info and info.expires))
     yield from _drop_versions(operations, ref, [old], info and info.modified)
 
@@ -125,13 +125,13 @@ def _encrypt_value(operations: Operations, ref: Ref) -> Flow[datetime | None]:
         if after == before or after[-1].value == value or is_protected(after[-1].value):
             return info and info.modified
         value = after[-1].value  # another program stored it after the read above
-    raise _changed(operations, ref)
+    raise _make_changed_error(operations, ref)
 
 
-def _keep_value(store: Store, terms: Terms, plan: Plan) -> Flow[None]:
+def _keep_value(store: Store, terms: Terms, plan: ProtectionPlan) -> Flow[None]:
     """Put the value into a keyring's history even if that is turned off, so that a second run can search for it."""
-    if not isinstance(store, Copies):
-        archived = cast("Archived", store)
+    if not isinstance(store, TransfersFullEntries):
+        archived = cast("HistoryStore", store)
         if not any(value == plan.value for _, _, value in (yield from archived.former(*_split(plan.ref), terms))):
             yield from archived.inherit(plan.ref, [Former(plan.value, None)], None, terms)
 
@@ -142,19 +142,19 @@ def _split(ref: Ref) -> tuple[str, list[str]]:
 
 def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], written: datetime | None) -> Flow[None]:
     """Delete the previous versions that have these values or are damaged, and date the current one."""
-    date = written and min(written + _LATER, datetime.now(UTC))
+    date = written and min(written + _DATE_OFFSET, datetime.now(UTC))
 
-    def decide(here: WholeEntry | None, _: WholeEntry) -> WholeEntry | None:
+    def decide(here: FullEntry | None, _: FullEntry) -> FullEntry | None:
         if here is None or here.present is None:
             return None
         present = Former(here.present.value, date or here.present.written)
         return here._replace(present=present, former=[each for each in here.former if each.value not in values])
 
     def drop(store: Store, terms: Terms) -> Flow[None]:
-        if isinstance(store, Copies):
-            yield from store.combine([WholeEntry(ref, None)], decide, terms)
+        if isinstance(store, TransfersFullEntries):
+            yield from store.merge_entries([FullEntry(ref, None)], decide, terms)
             return
-        archived = cast("Archived", store)
+        archived = cast("HistoryStore", store)
         if date is not None:
             yield from archived.backdate(ref, date, terms)
         former = yield from archived.former(*_split(ref), terms)
@@ -171,7 +171,7 @@ def _read_previous(operations: Operations, ref: Ref) -> Flow[list[Former]]:
     """Return the stored forms of an entry's previous versions, the oldest first."""
 
     def read(store: Store, terms: Terms) -> Flow[list[Former]]:
-        former = yield from cast("Archived", store).former(*_split(ref), terms)
+        former = yield from cast("HistoryStore", store).former(*_split(ref), terms)
         return [Former(value, version.written) for _, version, value in former if value is not None]
 
     return operations.administer(Verb.GET_VERSION, read, *ref)
@@ -181,5 +181,5 @@ def _find_info(operations: Operations, ref: Ref) -> Flow[Info | None]:
     return next((info for info in (yield from operations.list(ref.service)) if info.name == ref.name), None)
 
 
-def _changed(operations: Operations, ref: Ref) -> ConflictError:
+def _make_changed_error(operations: Operations, ref: Ref) -> ConflictError:
     return operations.error(ConflictError, "the secret was changed by another process", ref, hint="try again")

@@ -9,26 +9,26 @@ from typing import Any, Final, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError, PlatformError
 from ..flow import Flow
-from ..history import ROOM
+from ..history import RECORD_KIND
 from ..ledger import leaks
-from ..ledger.exposure import SHORTEST, ValueSearch, has_moved_login, is_about
+from ..ledger.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
 from ..ledger.journal import Journal
-from ..ledger.ledger import Ledger
-from ..ledger.records import Records, Room
-from ..ledger.sealed import KeyStore, SealedVault
+from ..ledger.ledger import JournalWriter
+from ..ledger.records import JournalKind, JournalReader
+from ..ledger.sealed import KeyStore, RecordVault
 from ..migration.notes import MIGRATIONS
 from ..model import Ref, Secret
 from ..model.home import records_home
 from ..model.secret import is_protected
-from ..offline import Offline
+from ..offline import OfflineMiddleware
 from ..operations import Operations
-from ..rotation.rotated import ROOM as ROTATIONS
-from ..sync.applied import ROOM as SYNCS
+from ..rotation.rotated import JOURNAL_KIND as ROTATIONS
+from ..sync.applied import JOURNAL_KIND as SYNCS
 from ..tools.integrations.integrations import INTEGRATIONS
 
-ROOMS: Final[tuple[Room[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS)
+JOURNAL_KINDS: Final[tuple[JournalKind[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS)
 
-UNREACHED: Final = (
+PURGE_LIMITATIONS: Final = (
     "the issuer still accepts the value until you revoke it",
     "processes that have already read the value still have it",
     "stores that you synced or copied the secret to still have it",
@@ -39,7 +39,7 @@ UNREACHED: Final = (
 """The places from which this program cannot remove a value."""
 
 
-class Purged(NamedTuple):
+class PurgeResult(NamedTuple):
     """What a purge removed.
 
     Attributes:
@@ -51,7 +51,7 @@ class Purged(NamedTuple):
     runs: Mapping[str, int]
 
 
-class _Kept:
+class _MatchingJournals:
     """The journals of one kind that hold a copy of a secret.
 
     Attributes:
@@ -59,26 +59,26 @@ class _Kept:
         journals: the runs that involve the secret or contain one of its values.
     """
 
-    def __init__(self, operations: Operations, room: Room[Any]) -> None:
-        self.room = room
-        self.records: Records[Any] = Records.of(operations, room)
-        self.ledger: Ledger[Any] | None = None
+    def __init__(self, operations: Operations, kind: JournalKind[Any]) -> None:
+        self.kind = kind
+        self.reader: JournalReader[Any] = JournalReader.of(operations, kind)
+        self.writer: JournalWriter[Any] | None = None
         self.journals: list[Journal[Any]] = []
 
     def close(self) -> None:
         """Let other processes go on."""
-        self.records.close()
-        if self.ledger is not None:
-            self.ledger.close()
+        self.reader.close()
+        if self.writer is not None:
+            self.writer.close()
 
 
-def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow[Purged]:
+def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[PurgeResult]:
     """Remove an entry with everything that this program keeps of it; what was interrupted can be repeated.
 
     What is left of the records gets a new key; older copies of them open only with the store's own.
 
     Args:
-        rehearsing: find out only.
+        dry_run: find out only.
 
     Raises:
         NotFoundError: there is nothing of such an entry.
@@ -89,22 +89,24 @@ def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow
     .. versionadded:: 1.4
     """
     operations = operations.stored()
-    values = yield from _values(operations, ref)
-    rooms = [_Kept(operations, room) for room in ROOMS]
+    values = yield from _read_all_values(operations, ref)
+    matches = [_MatchingJournals(operations, kind) for kind in JOURNAL_KINDS]
     try:
-        for each in rooms:
-            yield from _find(operations, each, ref, values, rehearsing=rehearsing)
-        if not values and not any(each.journals for each in rooms):
+        for each in matches:
+            yield from _find_journals(operations, each, ref, values, dry_run=dry_run)
+        if not values and not any(each.journals for each in matches):
             raise operations.missing(ref)
-        if not rehearsing:
-            for each in rooms:
-                if each.ledger is not None and each.journals:
-                    yield from each.ledger.forget(each.journals)
+        if not dry_run:
+            for each in matches:
+                if each.writer is not None and each.journals:
+                    yield from each.writer.drop_and_rekey(each.journals)
             yield from leaks.forget(operations, ref)
-            yield from _forget_copy(operations, ref)
+            yield from _forget_offline_copy(operations, ref)
             # last: as long as the entry is there, the next call finds what has kept its values
             yield from operations.delete(ref, for_good=True)
-            if (yield from _has_one(operations, ref, values)):  # a deletion only warns of what its history has kept
+            if (
+                yield from _has_any_value(operations, ref, values)
+            ):  # a deletion only warns of what its history has kept
                 raise operations.error(
                     PlatformError, "some previous versions could not be removed", ref, hint="try again"
                 )
@@ -112,14 +114,14 @@ def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow
     finally:
         for value in values:
             value.wipe()
-        for each in rooms:
+        for each in matches:
             each.close()
-    return Purged(len(values), {each.room.name: len(each.journals) for each in rooms if each.journals})
+    return PurgeResult(len(values), {each.kind.name: len(each.journals) for each in matches if each.journals})
 
 
 def find_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
     """Return the IDs of the runs that `forget_runs` would drop, by room."""
-    return _visit_runs(operations, ref, values, rehearsing=True)
+    return _visit_runs(operations, ref, values, dry_run=True)
 
 
 def forget_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
@@ -128,24 +130,24 @@ def forget_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> F
     Raises:
         ConflictError, DeadlineError: as `purge`.
     """
-    return _visit_runs(operations, ref, values, rehearsing=False)
+    return _visit_runs(operations, ref, values, dry_run=False)
 
 
 def _visit_runs(
-    operations: Operations, ref: Ref, values: Sequence[Secret], *, rehearsing: bool
+    operations: Operations, ref: Ref, values: Sequence[Secret], *, dry_run: bool
 ) -> Flow[dict[str, list[str]]]:
     found = {}
-    for room in ROOMS if values else (INTEGRATIONS,):  # the others encrypt what they keep of a protected entry
-        with closing(_Kept(operations, room)) as kept:
-            yield from _find(operations, kept, ref, values, rehearsing=rehearsing)
-            if kept.journals:
-                found[room.name] = [journal.identity for journal in kept.journals]
-                if kept.ledger is not None:
-                    yield from kept.ledger.forget(kept.journals)
+    for kind in JOURNAL_KINDS if values else (INTEGRATIONS,):  # the others encrypt what they keep of a protected entry
+        with closing(_MatchingJournals(operations, kind)) as matching:
+            yield from _find_journals(operations, matching, ref, values, dry_run=dry_run)
+            if matching.journals:
+                found[kind.name] = [journal.identity for journal in matching.journals]
+                if matching.writer is not None:
+                    yield from matching.writer.drop_and_rekey(matching.journals)
     return found
 
 
-def runs_about(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
+def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
     """The numbers of migrations, rotations, … of an entry that can still be undone, by room.
 
     Raises:
@@ -154,31 +156,33 @@ def runs_about(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
     .. versionadded:: 1.4
     """
     found: dict[str, int] = {}
-    for room in ROOMS:
-        kept = _Kept(operations, room)
+    for kind in JOURNAL_KINDS:
+        matching = _MatchingJournals(operations, kind)
         try:
-            journals = yield from kept.records.journals()
-            journals = [each for each in journals if is_about(room.name, map(room.codec.encode, each.items), ref)]
+            journals = yield from matching.reader.journals()
+            journals = [
+                each for each in journals if mentions_secret(kind.name, map(kind.codec.encode, each.items), ref)
+            ]
         finally:
-            kept.close()
+            matching.close()
         for journal in journals:
-            _demand_finished(operations, room, journal, ref)
+            _require_finished(operations, kind, journal, ref)
         if journals:
-            found[room.name] = len(journals)
+            found[kind.name] = len(journals)
     return found
 
 
-def _demand_finished(operations: Operations, room: Room[Any], journal: Journal[Any], ref: Ref) -> None:
+def _require_finished(operations: Operations, kind: JournalKind[Any], journal: Journal[Any], ref: Ref) -> None:
     if journal.unfinished:
         raise operations.error(
             ConflictError,
-            f"an unfinished {room.one} still holds a value of this secret",
+            f"an unfinished {kind.one} still holds a value of this secret",
             ref,
-            hint=f"resume or undo the {room.one} first",
+            hint=f"resume or undo the {kind.one} first",
         )
 
 
-def _values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
+def _read_all_values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
     """Every value of the entry that is kept."""
     found = []
     try:
@@ -193,9 +197,9 @@ def _values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
     return found
 
 
-def _has_one(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[bool]:
+def _has_any_value(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[bool]:
     """Whether the entry has one of these values; another program may have stored a new one by now."""
-    left = yield from _values(operations, ref)
+    left = yield from _read_all_values(operations, ref)
     try:
         return any(value in values for value in left)
     finally:
@@ -203,47 +207,49 @@ def _has_one(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow
             value.wipe()
 
 
-def _find(operations: Operations, kept: _Kept, ref: Ref, values: Sequence[Secret], *, rehearsing: bool) -> Flow[None]:
+def _find_journals(
+    operations: Operations, matching: _MatchingJournals, ref: Ref, values: Sequence[Secret], *, dry_run: bool
+) -> Flow[None]:
     """Find the runs of a room that are about the entry, or have kept one of its values.
 
     Until it is closed, no other process begins, resumes or undoes one.
     """
-    journals = yield from kept.records.journals()
-    if journals and not rehearsing:
-        kept.ledger = yield from kept.records.hold()
-        journals = yield from kept.ledger.sweep(int(time.time()))
+    journals = yield from matching.reader.journals()
+    if journals and not dry_run:
+        matching.writer = yield from matching.reader.open_writer()
+        journals = yield from matching.writer.drop_expired(int(time.time()))
     search = ValueSearch(bytes(value.bytes) for value in values if journals and not is_protected(value))
     for journal in journals:
-        items = [kept.room.codec.encode(item) for item in journal.items]
-        if not is_about(kept.room.name, items, ref):
-            held = yield from kept.records.all_kept(journal)
-            has_moved = kept.room is INTEGRATIONS and has_moved_login(items, held, ref)
+        items = [matching.kind.codec.encode(item) for item in journal.items]
+        if not mentions_secret(matching.kind.name, items, ref):
+            held = yield from matching.reader.read_all_saved(journal)
+            has_moved = matching.kind is INTEGRATIONS and has_moved_login(items, held, ref)
             if not has_moved and not search.occurs_in(held.values()):
                 continue
-        _demand_finished(operations, kept.room, journal, ref)
-        kept.journals.append(journal)
+        _require_finished(operations, matching.kind, journal, ref)
+        matching.journals.append(journal)
 
 
 def contains_value(value: Secret, held: bytes) -> bool:
     """Return whether a value that is long enough to be recognized occurs in ``held``."""
     with value.bytes as view:
-        return len(view) >= SHORTEST and bytes(view) in held
+        return len(view) >= MIN_SEARCH_LENGTH and bytes(view) in held
 
 
 def renew_history(operations: Operations) -> Flow[None]:
     """A new key for the former values of other entries, if there are any."""
-    sealed = SealedVault(
-        records_home(ROOM, operations.name), KeyStore(operations), "previous versions", "they are lost"
+    history_vault = RecordVault(
+        records_home(RECORD_KIND, operations.name), KeyStore(operations), "previous versions", "they are lost"
     )
     try:
-        yield from sealed.renew(operations.terms())
+        yield from history_vault.rekey(operations.terms())
     finally:
-        sealed.close()
+        history_vault.close()
 
 
-def _forget_copy(operations: Operations, ref: Ref) -> Flow[None]:
+def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
     """Remove it from the offline copy of a server, whether or not that is in use now."""
-    offline, terms = Offline(0, serves=False), operations.terms()
+    offline, terms = OfflineMiddleware(0, serves=False), operations.terms()
     try:
         copy = offline.copy((yield from operations.serving(terms)), terms)
         if copy is not None:

@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from ..errors import UnavailableError, understood
 from . import forks
-from .blocking import forget
+from .blocking import scrub_error
 from .request import Flow
 
 T = TypeVar("T")
@@ -20,7 +20,7 @@ async def run(flow: Flow[T]) -> T:
     """
     import asyncio
 
-    forks.notice()
+    forks.detect_fork()
     try:
         asyncio.get_running_loop()
     except RuntimeError:
@@ -41,7 +41,7 @@ async def run(flow: Flow[T]) -> T:
     except StopIteration as end:
         return end.value  # type: ignore[no-any-return]
     except BaseException as error:
-        forget(error)
+        scrub_error(error)
         if (reason := understood(error)) is error:
             raise
         raise reason from None

@@ -15,14 +15,14 @@ from .request import Flow
 
 T = TypeVar("T")
 
-_PACKAGE: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
-_PYTHON: Final = os.path.dirname(os.__file__) + os.sep
-_INSTALLED: Final = _PYTHON + "site-packages"
+_PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep
+_SITE_PACKAGES: Final = _STDLIB_DIR + "site-packages"
 
 
 def run(flow: Flow[T]) -> T:
     """Run a flow to its end on this thread; return what it returns, or raise what it raises."""
-    forks.notice()
+    forks.detect_fork()
     try:
         request = next(flow)
         while True:
@@ -35,7 +35,7 @@ def run(flow: Flow[T]) -> T:
     except StopIteration as end:
         return end.value  # type: ignore[no-any-return]
     except BaseException as error:
-        forget(error)
+        scrub_error(error)
         if (reason := understood(error)) is error:
             raise
         raise reason from None
@@ -43,7 +43,7 @@ def run(flow: Flow[T]) -> T:
         flow.close()
 
 
-def forget(error: BaseException) -> None:
+def scrub_error(error: BaseException) -> None:
     """Clear the local variables in an error's traceback, and drop the error that it replaces.
 
     Some reporters show the local variables of a traceback (`traceback` with ``capture_locals``, pytest ``-l``, Sentry).
@@ -53,23 +53,25 @@ def forget(error: BaseException) -> None:
     Line numbers are kept, and so are errors that the application was handling. Only frames of this library and of the
     standard library are cleared, never the application's.
     """
-    known = set()
+    seen = set()
     reason: BaseException | None = error
-    while reason is not None and id(reason) not in known:  # an application can create a cycle
-        known.add(id(reason))
-        place = reason.__traceback__
-        while place is not None:
-            file = place.tb_frame.f_code.co_filename
-            if file.startswith(_PACKAGE) or (file.startswith(_PYTHON) and not file.startswith(_INSTALLED)):
+    while reason is not None and id(reason) not in seen:  # an application can create a cycle
+        seen.add(id(reason))
+        traceback = reason.__traceback__
+        while traceback is not None:
+            file = traceback.tb_frame.f_code.co_filename
+            if file.startswith(_PACKAGE_DIR) or (file.startswith(_STDLIB_DIR) and not file.startswith(_SITE_PACKAGES)):
                 with contextlib.suppress(RuntimeError):  # the frame is still executing
-                    place.tb_frame.clear()
-            place = place.tb_next
-        if reason.__suppress_context__ or (isinstance(reason, FactoryWagerError) and _was_ours(reason.__context__)):
+                    traceback.tb_frame.clear()
+            traceback = traceback.tb_next
+        if reason.__suppress_context__ or (
+            isinstance(reason, FactoryWagerError) and _was_caught_by_library(reason.__context__)
+        ):
             reason.__context__ = None
         reason = reason.__cause__ or reason.__context__
 
 
-def _was_ours(error: BaseException | None) -> bool:
+def _was_caught_by_library(error: BaseException | None) -> bool:
     """Whether this library caught it."""
-    place = None if error is None else error.__traceback__
-    return place is not None and place.tb_frame.f_code.co_filename.startswith(_PACKAGE)
+    traceback = None if error is None else error.__traceback__
+    return traceback is not None and traceback.tb_frame.f_code.co_filename.startswith(_PACKAGE_DIR)

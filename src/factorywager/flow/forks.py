@@ -35,13 +35,15 @@ def call_in_child(function: Callable[[], None]) -> None:
     _functions.append(function)
 
 
-def call_in_parent(function: Callable[[], None]) -> None:
+def call_before_fork(function: Callable[[], None]) -> None:
     """Call a function in the parent before every fork, so that the child need not import anything."""
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(before=function)
 
 
-def around(before: Callable[[], None], in_parent: Callable[[], None], in_child: Callable[[], None]) -> None:
+def register_fork_hooks(
+    before: Callable[[], None], in_parent: Callable[[], None], in_child: Callable[[], None]
+) -> None:
     """Register hooks that run in the parent before and after every fork, and first of all in the child.
 
     ``in_parent`` is called twice: Python drops such a call if a signal handler raises (Ctrl-C) as it begins.
@@ -56,7 +58,7 @@ _process = os.getpid()  # the process in which the hooks last ran
 _resetting: Final[dict[int, int]] = {}  # by process, the thread that does it
 
 
-def notice() -> None:
+def detect_fork() -> None:
     """Run the child's hooks if the process has forked without telling Python, as uWSGI does in C.
 
     The child would otherwise use its parent's keys, which the fork has zeroed.
@@ -65,12 +67,12 @@ def notice() -> None:
     if process == _process:
         return
     if _resetting.setdefault(process, get_ident()) == get_ident():
-        _in_child()
+        _reset_child()
     while process != _process:  # another thread of this child does it
         sleep(0.001)
 
 
-def _in_child() -> None:
+def _reset_child() -> None:
     global _process  # noqa: PLW0603
     for function in _functions:
         function()
@@ -80,4 +82,4 @@ def _in_child() -> None:
 
 
 if hasattr(os, "register_at_fork"):  # not on Windows, which cannot fork
-    os.register_at_fork(after_in_child=_in_child)
+    os.register_at_fork(after_in_child=_reset_child)

@@ -12,57 +12,57 @@ from contextvars import ContextVar
 from typing import Final
 
 
-class LateCall:
+class WorkerCall:
     """A call on a worker thread, which may outlive the task that started it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._ended = False
-        self._then: list[Callable[[], None]] = []
+        self._callbacks: list[Callable[[], None]] = []
 
-    def end(self) -> None:
+    def mark_done(self) -> None:
         """Note that it has ended; called on its thread."""
         with self._lock:
             self._ended = True
-        for function in self._then:
+        for function in self._callbacks:
             function()
 
-    def then(self, function: Callable[[], None]) -> None:
+    def add_done_callback(self, function: Callable[[], None]) -> None:
         """Call a function once it has ended, which may be now."""
         with self._lock:
             if not self._ended:
-                self._then.append(function)
+                self._callbacks.append(function)
                 return
         function()
 
-    def leave(self) -> None:
+    def abandon(self) -> None:
         """Note that the running task no longer waits for it."""
-        calls = share()
+        calls = get_abandoned_calls()
         calls[:] = [*(call for call in calls if not call._ended), self]
 
 
-_left: Final[ContextVar[list[LateCall] | None]] = ContextVar("factorywager-calls-left", default=None)
+_abandoned: Final[ContextVar[list[WorkerCall] | None]] = ContextVar("factorywager-calls-left", default=None)
 
 
-def share() -> list[LateCall]:
+def get_abandoned_calls() -> list[WorkerCall]:
     """Return the current task's abandoned calls. Tasks that it starts from now on share the list."""
-    calls = _left.get()
+    calls = _abandoned.get()
     if calls is None:
         calls = []
-        _left.set(calls)
+        _abandoned.set(calls)
     return calls
 
 
-def once_ended(function: Callable[[], None]) -> None:
+def run_after_abandoned_calls(function: Callable[[], None]) -> None:
     """Call a function when all of the current task's abandoned calls have finished, or now if there are none.
 
     .. versionadded:: 1.4
     """
-    _after(tuple(_left.get() or ()), function)
+    _run_after(tuple(_abandoned.get() or ()), function)
 
 
-def _after(calls: tuple[LateCall, ...], function: Callable[[], None]) -> None:
+def _run_after(calls: tuple[WorkerCall, ...], function: Callable[[], None]) -> None:
     if calls:
-        calls[0].then(lambda: _after(calls[1:], function))
+        calls[0].add_done_callback(lambda: _run_after(calls[1:], function))
     else:
         function()

@@ -70,7 +70,7 @@ class Inside:
         if entered is None:
             entered = self._entered[thread] = RLock()
         elif entered._is_owned():
-            raise waits_for_itself(self._what)
+            raise make_reentry_error(self._what)
         return entered
 
     def leave(self) -> None:
@@ -110,7 +110,7 @@ class OneAtATime(RLock):
             ConflictError: this thread holds it already.
         """
         if self._is_owned():
-            raise waits_for_itself(self._what)
+            raise make_reentry_error(self._what)
         seconds = None if deadline is None else deadline.remaining()
         try:
             return self.acquire(timeout=-1 if seconds is None else seconds)
@@ -133,7 +133,7 @@ class OneAtATime(RLock):
     __enter__ = take
 
 
-def waits_for_itself(what: str) -> ConflictError:
+def make_reentry_error(what: str) -> ConflictError:
     """The error for a call that could only wait for the call that it interrupted."""
     return ConflictError(
         f"this thread is already using {what}",
@@ -167,7 +167,7 @@ class Lock:
 
     def acquire(self, deadline: Deadline) -> Request[None]:
         """A request that ends when the caller holds the lock; it raises `DeadlineError` if that takes too long."""
-        return _Entry(self, deadline)
+        return _AcquireRequest(self, deadline)
 
     def release(self) -> None:
         """Let the next flow have it."""
@@ -195,7 +195,7 @@ def _wake_first(waiting: deque[Future[None]]) -> None:
             return
 
 
-class _Entry(Request[None]):
+class _AcquireRequest(Request[None]):
     __slots__ = ("_deadline", "_owner")
 
     def __init__(self, lock: Lock, deadline: Deadline) -> None:

@@ -15,10 +15,10 @@ T = TypeVar("T")
 Steps: TypeAlias = Generator[None, None, T]
 
 # Seconds: long compared to the 0.1 ms that a change of thread takes, short for a person who watches.
-_PIECE: Final = 0.05
+_SLICE_SECONDS: Final = 0.05
 
 
-def in_pieces(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
+def run_in_slices(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
     """Run ``steps`` to their end, on a worker thread in asyncio.
 
     When the flow is canceled, or ``after_each`` raises, the step that runs is finished, no other one begins, and
@@ -31,22 +31,22 @@ def in_pieces(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
 
     .. versionadded:: 1.4
     """
-    pieces = _Pieces(steps)
+    computation = _SlicedComputation(steps)
     try:
-        while not (yield Work(pieces.advance, Deadline(None))):
+        while not (yield Work(computation.advance, Deadline(None))):
             after_each()
-        return pieces.result
+        return computation.result
     except GeneratorExit:  # the driver has gone, and nothing can be awaited any more
         raise
     except BaseException:
-        pieces.stop()
-        yield Work(pieces.close, Deadline(None))
+        computation.stop()
+        yield Work(computation.close, Deadline(None))
         raise
     finally:
-        pieces.close()
+        computation.close()
 
 
-class _Pieces(Generic[T]):
+class _SlicedComputation(Generic[T]):
     """A computation that several threads advance and close, one at a time.
 
     Attributes:
@@ -56,12 +56,12 @@ class _Pieces(Generic[T]):
     result: T
 
     def __init__(self, steps: Steps[T]) -> None:
-        self._steps = self._returning(steps)
+        self._steps = self._capture_result(steps)
         self._lock = threading.Lock()
         self._stopped = False
         next(self._steps)
 
-    def _returning(self, steps: Steps[T]) -> Steps[None]:
+    def _capture_result(self, steps: Steps[T]) -> Steps[None]:
         self.result = yield from steps
 
     def advance(self) -> bool:
@@ -69,7 +69,7 @@ class _Pieces(Generic[T]):
         with self._lock:
             if self._stopped:
                 return False
-            end = perf_counter() + _PIECE
+            end = perf_counter() + _SLICE_SECONDS
             for _ in self._steps:
                 if self._stopped or perf_counter() >= end:
                     return False

@@ -9,7 +9,7 @@ from typing import Any, Final, Generic, TypeAlias, TypeVar
 from ..errors import DeadlineError
 
 # Seconds.  poll(2) takes 24 days at most, a lock 292 years, and a float can be infinite.
-LONGEST: Final = 1_000_000.0
+MAX_TIMEOUT: Final = 1_000_000.0
 
 DIALOG_SECONDS: Final = 120.0  # to notice a dialog and type a password; a caller's own timeout replaces it
 _NO_DIALOG: Final = 0.1  # seconds; nobody answers faster
@@ -64,14 +64,15 @@ class Deadline:
     """A moment on the monotonic clock, after which an operation waits for nothing more.
 
     Args:
-        seconds: from now; ``None`` for no limit, which only ``watch`` should have.  More than `LONGEST` is not a limit.
+        seconds: from now; ``None`` for no limit, which only ``watch`` should have.  More than `MAX_TIMEOUT` is not a
+            limit.
     """
 
     __slots__ = ("_at", "seconds")
 
     def __init__(self, seconds: float | None) -> None:
         self.seconds = seconds
-        self._at = None if seconds is None or seconds > LONGEST else time.monotonic() + seconds
+        self._at = None if seconds is None or seconds > MAX_TIMEOUT else time.monotonic() + seconds
 
     def remaining(self) -> float | None:
         """The seconds left, never below zero; ``None`` for no limit."""
@@ -163,9 +164,9 @@ class Work(Request[T]):
         return self._function()
 
     async def perform_async(self) -> T:
-        from .workers import in_worker
+        from .workers import run_in_worker
 
-        return await in_worker(self._function, self._deadline, self._what)
+        return await run_in_worker(self._function, self._deadline, self._what)
 
 
 class Abandonable(Work[T]):

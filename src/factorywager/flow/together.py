@@ -12,7 +12,7 @@ from .request import Deadline, Flow, Request
 T = TypeVar("T")
 
 
-class Ended(NamedTuple, Generic[T]):
+class FlowResult(NamedTuple, Generic[T]):
     """The result or error of one of the flows in a `Gather`.
 
     Attributes:
@@ -24,7 +24,7 @@ class Ended(NamedTuple, Generic[T]):
     failure: FactoryWagerError | None
 
 
-class Together(Request["list[Ended[T]]"]):
+class Gather(Request["list[FlowResult[T]]"]):
     """A request that runs several flows concurrently and returns a `FlowResult` for each.
 
     One that has not ended at the deadline has failed with a `DeadlineError`.  In asyncio it is canceled.  A thread
@@ -45,23 +45,23 @@ class Together(Request["list[Ended[T]]"]):
         self._deadline = deadline
         self._what = what
 
-    def perform(self) -> list[Ended[T]]:
+    def perform(self) -> list[FlowResult[T]]:
         if len(self._flows) == 1:
-            return [_ended(self._flows[0])]
+            return [_run_flow(self._flows[0])]
         import threading
         from queue import Empty, SimpleQueue
 
-        done: SimpleQueue[tuple[int, Ended[T] | BaseException]] = SimpleQueue()
+        done: SimpleQueue[tuple[int, FlowResult[T] | BaseException]] = SimpleQueue()
 
         def task(number: int, flow: Flow[T]) -> None:
             try:
-                done.put((number, _ended(flow)))
+                done.put((number, _run_flow(flow)))
             except BaseException as error:  # noqa: BLE001 - it is raised where the flows were asked for
                 done.put((number, error))
 
         for number, flow in enumerate(self._flows):
             threading.Thread(target=task, args=(number, flow), name="factorywager-flow", daemon=True).start()
-        ended: list[Ended[T] | None] = [None] * len(self._flows)
+        ended: list[FlowResult[T] | None] = [None] * len(self._flows)
         while None in ended:
             try:
                 number, outcome = done.get(timeout=self._deadline.remaining())
@@ -72,36 +72,36 @@ class Together(Request["list[Ended[T]]"]):
             if isinstance(outcome, BaseException):
                 raise outcome
             ended[number] = outcome
-        return [self._late() if each is None else each for each in ended]
+        return [self._make_timeout_result() if each is None else each for each in ended]
 
-    async def perform_async(self) -> list[Ended[T]]:
+    async def perform_async(self) -> list[FlowResult[T]]:
         import asyncio
 
-        tasks = [asyncio.ensure_future(_ended_async(flow)) for flow in self._flows]
+        tasks = [asyncio.ensure_future(_run_flow_async(flow)) for flow in self._flows]
         try:
             while (await asyncio.wait(tasks, timeout=self._deadline.remaining()))[1] and not self._deadline.passed:
                 pass  # see `pause_deadlines`
-            return [task.result() if task.done() else self._late() for task in tasks]
+            return [task.result() if task.done() else self._make_timeout_result() for task in tasks]
         finally:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    def _late(self) -> Ended[T]:
-        return Ended(None, self._deadline.error(self._what))
+    def _make_timeout_result(self) -> FlowResult[T]:
+        return FlowResult(None, self._deadline.error(self._what))
 
 
-def _ended(flow: Flow[T]) -> Ended[T]:
+def _run_flow(flow: Flow[T]) -> FlowResult[T]:
     try:
-        return Ended(blocking.run(flow), None)
+        return FlowResult(blocking.run(flow), None)
     except FactoryWagerError as error:
-        return Ended(None, error)
+        return FlowResult(None, error)
 
 
-async def _ended_async(flow: Flow[T]) -> Ended[T]:
+async def _run_flow_async(flow: Flow[T]) -> FlowResult[T]:
     from . import asynchronous
 
     try:
-        return Ended(await asynchronous.run(flow), None)
+        return FlowResult(await asynchronous.run(flow), None)
     except FactoryWagerError as error:
-        return Ended(None, error)
+        return FlowResult(None, error)

@@ -19,18 +19,18 @@ from . import forks
 from .request import Deadline
 
 # Seconds for which a fork waits, our choice.  A write of 100,000 values takes half of the first.
-_PATIENCE: Final = 30.0
-_PATIENCE_WITH_IMPORTS: Final = 3.0
+_FORK_TIMEOUT: Final = 30.0
+_IMPORT_TIMEOUT: Final = 3.0
 
-_PAUSE: Final = 0.0005  # seconds
-_AT_ONCE: Final = Deadline(0)
+_POLL_INTERVAL: Final = 0.0005  # seconds
+_NO_WAIT: Final = Deadline(0)
 
 # What threads import on this library's behalf.  A module of the program may be imported for as long as that runs, and
 # `site` is for as long as a `sitecustomize` runs.
-_IMPORTED: Final = (sys.stdlib_module_names | {"factorywager", "apsw", "cryptography"}) - {"site"}
+_WATCHED_PACKAGES: Final = (sys.stdlib_module_names | {"factorywager", "apsw", "cryptography"}) - {"site"}
 
 
-class Undivided:
+class ForkGuard:
     """Delays forks until no thread is in a critical section. Sections may overlap and nest.
 
     Use::
@@ -74,16 +74,16 @@ class Undivided:
 
     def try_enter(self) -> bool:
         """Enter a critical section without waiting, unless a fork is in progress."""
-        return self.enter(_AT_ONCE)
+        return self.enter(_NO_WAIT)
 
     def _enter_later(self, me: int, deadline: Deadline | None) -> bool:
         began = time.monotonic()
         while True:
             if deadline is not None and deadline.passed:
                 return False
-            time.sleep(_PAUSE)
+            time.sleep(_POLL_INTERVAL)
             # No fork takes so long: its thread was interrupted before it could say so.
-            if time.monotonic() - began > 2 * _PATIENCE:
+            if time.monotonic() - began > 2 * _FORK_TIMEOUT:
                 self._forkers.clear()
             self._inside[me] = 1
             if not self._forkers:
@@ -121,12 +121,12 @@ class Undivided:
                 return
             waited = time.monotonic() - began
             quiet = not self._inside
-            if quiet and (waited > _PATIENCE_WITH_IMPORTS or not _is_importing()):
+            if quiet and (waited > _IMPORT_TIMEOUT or not _is_importing()):
                 self._forkers[me] = True
                 return
-            if waited > _PATIENCE:
+            if waited > _FORK_TIMEOUT:
                 return
-            time.sleep(_PAUSE)
+            time.sleep(_POLL_INTERVAL)
 
     def after_fork_in_parent(self) -> None:
         """Let the other threads go on.  Calling it twice does no harm."""
@@ -147,7 +147,7 @@ class Undivided:
 def _is_importing() -> bool:
     """Whether a module that this library may need is being imported; in a child it could never be."""
     for name, module in list(sys.modules.items()):
-        if name.partition(".")[0] in _IMPORTED:
+        if name.partition(".")[0] in _WATCHED_PACKAGES:
             try:  # not `getattr`, which would load a lazy module
                 spec = object.__getattribute__(module, "__dict__").get("__spec__")
             except AttributeError:
@@ -157,5 +157,5 @@ def _is_importing() -> bool:
     return False
 
 
-undivided: Final = Undivided()
-forks.around(undivided.before_fork, undivided.after_fork_in_parent, undivided.after_fork)
+fork_guard: Final = ForkGuard()
+forks.register_fork_hooks(fork_guard.before_fork, fork_guard.after_fork_in_parent, fork_guard.after_fork)

@@ -10,7 +10,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
 from ..errors import understood
 from . import blocking
-from .blocking import forget
+from .blocking import scrub_error
 from .request import Flow
 
 P = ParamSpec("P")
@@ -66,18 +66,20 @@ class verb(Generic[P, T]):  # noqa: N801 - a decorator, read as one
 def _bind_verbs(facade: type[Blocking] | type[Asynchronous]) -> None:
     """Give ``facade`` an ordinary method for each verb it inherits: fast to call, and right in ``help()``."""
     for name in dir(facade):
-        declared = _declaration(facade, name)
+        declared = _find_declaration(facade, name)
         if isinstance(declared, verb):
-            method = _own(declared.method, facade, name)
-            drive = _awaited if issubclass(facade, Asynchronous) else _driven
+            method = _copy_for_facade(declared.method, facade, name)
+            drive = _wrap_async if issubclass(facade, Asynchronous) else _wrap_blocking
             setattr(facade, name, drive(method, facade._drive))
 
 
-def _declaration(owner: type, name: str) -> object:
+def _find_declaration(owner: type, name: str) -> object:
     return next((vars(base)[name] for base in owner.__mro__ if name in vars(base)), None)
 
 
-def _own(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous], name: str) -> Callable[..., Any]:
+def _copy_for_facade(
+    method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous], name: str
+) -> Callable[..., Any]:
     """Copy a method for the facade, so that errors, ``help()`` and signatures show the public name."""
     own: Any = FunctionType(method.__code__, method.__globals__, name, method.__defaults__, method.__closure__)
     functools.update_wrapper(own, method)
@@ -93,7 +95,7 @@ def _own(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous]
     return own  # type: ignore[no-any-return]
 
 
-def _awaited(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
+def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
     """A method that returns a coroutine with the verb's name, which asyncio and its warnings show."""
     name, qualified = method.__name__, method.__qualname__
 
@@ -103,7 +105,7 @@ def _awaited(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) ->
             flow = method(self, *args, **kwargs)
         except BaseException as error:
             args = kwargs = None  # type: ignore[assignment]
-            forget(error)
+            scrub_error(error)
             if (reason := understood(error)) is error:
                 raise
             raise reason from None
@@ -112,10 +114,10 @@ def _awaited(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) ->
         coroutine.__qualname__ = qualified
         return coroutine
 
-    return _marked(call)
+    return _mark_coroutine_function(call)
 
 
-def _marked(function: F) -> F:
+def _mark_coroutine_function(function: F) -> F:
     """Mark a function that returns coroutines as a coroutine function.
 
     Otherwise frameworks run it on a thread and drop its result, and `unittest.mock` replaces it with a mock whose
@@ -131,14 +133,14 @@ def _marked(function: F) -> F:
     return function
 
 
-def _driven(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
+def _wrap_blocking(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
     @functools.wraps(method)
     def call(self: Any, *args: Any, **kwargs: Any) -> Any:
         try:
             flow = method(self, *args, **kwargs)
         except BaseException as error:
             args = kwargs = None  # type: ignore[assignment]
-            forget(error)
+            scrub_error(error)
             if (reason := understood(error)) is error:
                 raise
             raise reason from None

@@ -10,12 +10,12 @@ from queue import SimpleQueue
 from typing import Any, TypeVar
 
 from . import forks
-from .late import LateCall
+from .late import WorkerCall
 from .request import Deadline
 
 T = TypeVar("T")
 
-_MOST_THREADS = 8
+_MAX_THREADS = 8
 
 
 class _Workers:
@@ -32,7 +32,7 @@ class _Workers:
         with self._lock:
             if self._idle > 0:
                 self._idle -= 1
-            elif self._threads < _MOST_THREADS:
+            elif self._threads < _MAX_THREADS:
                 thread = threading.Thread(target=self._serve, name=f"factorywager-{self._threads + 1}", daemon=True)
                 # beyond the user's limit of threads; since Python 3.12 also when the interpreter ends
                 with contextlib.suppress(RuntimeError):
@@ -62,7 +62,7 @@ def _reset() -> None:
 forks.call_in_child(_reset)
 
 
-async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> T:
+async def run_in_worker(function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> T:
     """Run a function on a worker thread.
 
     The thread cannot be stopped: after the deadline it finishes its call, and its result, or its error, is dropped.
@@ -72,7 +72,7 @@ async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "
     """
     loop = asyncio.get_running_loop()
     future: asyncio.Future[T] = loop.create_future()
-    call = LateCall()
+    call = WorkerCall()
 
     def settle(set_outcome: Callable[[Any], None], outcome: Any) -> None:
         if not future.done():
@@ -85,7 +85,7 @@ async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "
             outcome: tuple[Callable[[Any], None], Any] = (future.set_exception, error)
         else:
             outcome = (future.set_result, result)
-        call.end()
+        call.mark_done()
         with contextlib.suppress(RuntimeError):  # the loop was closed while we worked
             loop.call_soon_threadsafe(settle, *outcome)
 
@@ -95,8 +95,8 @@ async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "
     except TimeoutError:
         if future.done() and not future.cancelled():
             return future.result()  # it came with the deadline: from 3.12 on `wait_for` reports the deadline even then
-        call.leave()
+        call.abandon()
         raise deadline.error(what) from None
     except asyncio.CancelledError:
-        call.leave()
+        call.abandon()
         raise

@@ -14,16 +14,16 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from ..errors import CorruptError
-from .document import Document, Path, bounded, has_surrogate, joined
-from .found import Found, ValueOrigin
+from .document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
+from .found import FoundValue, ValueOrigin
 from .google_authenticator import Transfer, read_transfer
-from .json_text import parsed
-from .nested import a_dict, a_list, a_text, named
+from .json_text import parse_json
+from .nested import get_dict, get_list, get_str, make_unique_paths
 from .one_time import OneTimeCodes, decode_seed, split_label, split_url
 
 name = "authenticator"
 
-_SEALED_FILE: Final = re.compile(r"otp_accounts.*\.json\.(?:aes|gpg)|raivo-otp-export.*\.zip")  # andOTP, Raivo
+_ENCRYPTED_FILE: Final = re.compile(r"otp_accounts.*\.json\.(?:aes|gpg)|raivo-otp-export.*\.zip")  # andOTP, Raivo
 _URL_LINE: Final = re.compile(r"(?i)(?:QR-Code:)?(?P<url>otpauth(?P<transfer>-migration)?://.*)")  # as zbarimg prints
 _BETWEEN_URLS: Final = re.compile(r",(?=otpauth://)")  # early versions of Ente Auth
 _TRASHED: Final = ValueOrigin("in the trash", outside=True)
@@ -45,7 +45,7 @@ class _Account(NamedTuple):
 
 def recognizes(file: str) -> bool:
     """``.2fas``, and the names of encrypted exports, whose content shows nothing."""
-    return file.lower().endswith(".2fas") or _is_sealed(file)
+    return file.lower().endswith(".2fas") or _has_encrypted_name(file)
 
 
 def is_export(root: Any) -> bool:
@@ -58,7 +58,7 @@ def is_url_list(lines: list[str]) -> bool:
     return _URL_LINE.match(lines[0]) is not None
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every account, as ``Shop.otp``, or ``Shop.alice.otp`` if the issuer has several; and its note.
 
     An account that `fw otp` has no codes for is found too, and stays.
@@ -66,23 +66,25 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     Raises:
         CorruptError: the file is encrypted, damaged, or not such an export.
     """
-    if _is_sealed(file):
+    if _has_encrypted_name(file):
         raise _reject_encrypted(file)
     document = Document(raw, file, wide=True)
     is_json = document.text.lstrip().startswith(("{", "["))
     accounts = _read_json(document) if is_json else _read_urls(document)
-    founds: list[Found] = []
+    founds: list[FoundValue] = []
     for path, account in zip(_name_accounts(accounts), accounts, strict=True):
-        bounded(path, len(founds), document)
+        check_value_limits(path, len(founds), document)
         if has_surrogate(account.issuer + account.account + account.note):
             raise CorruptError(f"{file}: an account's name or note is not valid Unicode (unpaired surrogate)")
         try:
             url, origin = account.read().write_url(account.issuer, account.account), account.origin
         except CorruptError as error:
             url, origin = _UNREAD, account.origin or ValueOrigin(error.message, outside=False)
-        founds.append(Found(joined((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin))
+        founds.append(
+            FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin)
+        )
         if account.note:
-            founds.append(Found(joined((*path, "notes")), account.note, secret=True, origin=account.origin))
+            founds.append(FoundValue(join_key_path((*path, "notes")), account.note, secret=True, origin=account.origin))
     return founds
 
 
@@ -91,19 +93,22 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {found.key: found.value for found in read(raw, file, environment) if found.origin is None}
 
 
-def _name_accounts(accounts: list[_Account]) -> list[Path]:
+def _name_accounts(accounts: list[_Account]) -> list[KeyPath]:
     """A unique path for each account.  Those in the trash do not change the names of the others."""
     issuers = Counter(each.issuer.casefold() for each in accounts if each.origin is None)
-    paths: list[Path] = []
+    paths: list[KeyPath] = []
     for each in accounts:
         is_shared = not each.issuer or issuers[each.issuer.casefold()] > 1
         parts = ("trash" if each.origin else "", each.issuer, each.account if is_shared else "")
         paths.append(tuple(filter(None, parts)) or ("account",))
-    return [(*path, *numbered[1:]) for path, numbered in zip(paths, named(map(joined, paths)), strict=True)]
+    return [
+        (*path, *numbered[1:])
+        for path, numbered in zip(paths, make_unique_paths(map(join_key_path, paths)), strict=True)
+    ]
 
 
-def _is_sealed(file: str) -> bool:
-    return _SEALED_FILE.fullmatch(file.replace("\\", "/").rpartition("/")[2].lower()) is not None
+def _has_encrypted_name(file: str) -> bool:
+    return _ENCRYPTED_FILE.fullmatch(file.replace("\\", "/").rpartition("/")[2].lower()) is not None
 
 
 def _reject_encrypted(file: str) -> CorruptError:
@@ -124,14 +129,14 @@ def _read_urls(document: Document) -> list[_Account]:
             continue
         found = _URL_LINE.fullmatch(line)
         if found is None:
-            document.refuse_line(number, "expected an otpauth:// URL", "put one URL on each line")
+            document.reject_line(number, "expected an otpauth:// URL", "put one URL on each line")
         try:
             if found["transfer"]:
                 transfers[found["url"]] = read_transfer(found["url"])
             else:
                 accounts += map(_read_url, _BETWEEN_URLS.split(found["url"]))
         except (ValueError, CorruptError):
-            document.refuse_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
+            document.reject_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
     seen = Counter(batch for batch, _ in {(each.batch, each.part) for each in transfers.values()})
     for transfer in transfers.values():
         missing = f"the file has only {seen[transfer.batch]} of this export's {transfer.parts} QR codes"
@@ -154,27 +159,27 @@ def _read_url(text: str) -> _Account:
     if url.kind == "totp" and url.issuer.lower() == "steam":  # whatever the number of digits
         url = url._replace(kind="steam")
     is_trashed = isinstance(display, dict) and display.get("trashed") is True
-    return _Account(url.issuer, url.account, url.read_codes, a_text(display, "note"), _TRASHED if is_trashed else None)
+    return _Account(url.issuer, url.account, url.read_codes, get_str(display, "note"), _TRASHED if is_trashed else None)
 
 
 # --- JSON ---------------------------------------------------------------------------------------
 
 
 def _read_json(document: Document) -> list[_Account]:
-    root, _ = parsed(document)
+    root, _ = parse_json(document)
     if _is_encrypted(root):
         raise _reject_encrypted(document.file)
     found = _find_items(root)
     if found is None:
-        document.refuse(0, "not an export of a supported authenticator app, or it has no accounts")
+        document.reject(0, "not an export of a supported authenticator app, or it has no accounts")
     return list(map(*found))
 
 
 def _is_encrypted(root: Any) -> bool:
     return bool(
-        (a_text(root, "db") and a_list(a_dict(root, "header"), "slots"))  # Aegis
-        or a_text(root, "servicesEncrypted")  # 2FAS
-        or (a_text(root, "encryptedData") and a_dict(root, "kdfParams"))  # Ente Auth
+        (get_str(root, "db") and get_list(get_dict(root, "header"), "slots"))  # Aegis
+        or get_str(root, "servicesEncrypted")  # 2FAS
+        or (get_str(root, "encryptedData") and get_dict(root, "kdfParams"))  # Ente Auth
         or (isinstance(root, dict) and root.keys() == {"version", "salt", "content"})  # Proton Authenticator
     )
 
@@ -194,72 +199,72 @@ def _list_layouts(root: Any) -> Iterator[tuple[Callable[[Any], _Account], list[A
         return lambda item: all(member in item for member in members)
 
     top = root if isinstance(root, list) else []
-    yield _read_aegis, a_list(a_dict(root, "db") or root, "entries"), lambda item: "algo" in a_dict(item, "info")
-    yield _read_proton, a_list(root, "entries"), lambda item: "entry_type" in a_dict(item, "content")
-    yield _read_2fas, a_list(root, "services"), lambda item: "secret" in item and isinstance(item.get("otp"), dict)
-    yield _read_freeotp, a_list(root, "tokens"), has("secret", "digits", "type", "label")
-    yield _read_stratum, a_list(root, "Authenticators"), has("Secret", "Digits", "Type")
+    yield _read_aegis, get_list(get_dict(root, "db") or root, "entries"), lambda item: "algo" in get_dict(item, "info")
+    yield _read_proton, get_list(root, "entries"), lambda item: "entry_type" in get_dict(item, "content")
+    yield _read_2fas, get_list(root, "services"), lambda item: "secret" in item and isinstance(item.get("otp"), dict)
+    yield _read_freeotp, get_list(root, "tokens"), has("secret", "digits", "type", "label")
+    yield _read_stratum, get_list(root, "Authenticators"), has("Secret", "Digits", "Type")
     yield _read_raivo, top, has("secret", "digits", "kind", "timer")
     yield _read_andotp, top, has("secret", "digits", "type", "label")
 
 
 def _defer_codes(secret: bytes, settings: Any, *members: str) -> Callable[[], OneTimeCodes]:
     """Reads the codes, given the members that hold their kind, digits, period and algorithm."""
-    kind, digits, period, algorithm = (a_text(settings, member) for member in members)
+    kind, digits, period, algorithm = (get_str(settings, member) for member in members)
     return partial(OneTimeCodes.build, secret, kind=kind, digits=digits, period=period, algorithm=algorithm)
 
 
 def _read_aegis(item: Any) -> _Account:
-    info = a_dict(item, "info") | {"type": a_text(item, "type")}
-    codes = _defer_codes(decode_seed(a_text(info, "secret")), info, "type", "digits", "period", "algo")
-    return _Account(a_text(item, "issuer"), a_text(item, "name"), codes, a_text(item, "note"))
+    info = get_dict(item, "info") | {"type": get_str(item, "type")}
+    codes = _defer_codes(decode_seed(get_str(info, "secret")), info, "type", "digits", "period", "algo")
+    return _Account(get_str(item, "issuer"), get_str(item, "name"), codes, get_str(item, "note"))
 
 
 def _read_2fas(item: Any) -> _Account:
-    otp = a_dict(item, "otp")
-    codes = _defer_codes(decode_seed(a_text(item, "secret")), otp, "tokenType", "digits", "period", "algorithm")
-    return _Account(a_text(item, "name") or a_text(otp, "issuer"), a_text(otp, "account"), codes)
+    otp = get_dict(item, "otp")
+    codes = _defer_codes(decode_seed(get_str(item, "secret")), otp, "tokenType", "digits", "period", "algorithm")
+    return _Account(get_str(item, "name") or get_str(otp, "issuer"), get_str(otp, "account"), codes)
 
 
 def _read_andotp(item: Any) -> _Account:
-    codes = _defer_codes(decode_seed(a_text(item, "secret")), item, "type", "digits", "period", "algorithm")
-    return _Account(*split_label(a_text(item, "label"), a_text(item, "issuer")), codes)
+    codes = _defer_codes(decode_seed(get_str(item, "secret")), item, "type", "digits", "period", "algorithm")
+    return _Account(*split_label(get_str(item, "label"), get_str(item, "issuer")), codes)
 
 
 def _read_raivo(item: Any) -> _Account:
-    codes = _defer_codes(decode_seed(a_text(item, "secret")), item, "kind", "digits", "timer", "algorithm")
-    return _Account(a_text(item, "issuer"), a_text(item, "account"), codes)
+    codes = _defer_codes(decode_seed(get_str(item, "secret")), item, "kind", "digits", "timer", "algorithm")
+    return _Account(get_str(item, "issuer"), get_str(item, "account"), codes)
 
 
 def _read_freeotp(item: Any) -> _Account:
     try:
-        secret = b"".join(int(byte).to_bytes(1, signed=int(byte) < 0) for byte in a_list(item, "secret"))  # Java's
+        secret = b"".join(int(byte).to_bytes(1, signed=int(byte) < 0) for byte in get_list(item, "secret"))  # Java's
     except (ValueError, TypeError, OverflowError):
         secret = b""
-    issuer = a_text(item, "issuerExt") or a_text(item, "issuerInt")
-    settings = item | {"type": "steam"} if issuer == "Steam" and a_text(item, "type") == "TOTP" else item
-    return _Account(issuer, a_text(item, "label"), _defer_codes(secret, settings, "type", "digits", "period", "algo"))
+    issuer = get_str(item, "issuerExt") or get_str(item, "issuerInt")
+    settings = item | {"type": "steam"} if issuer == "Steam" and get_str(item, "type") == "TOTP" else item
+    return _Account(issuer, get_str(item, "label"), _defer_codes(secret, settings, "type", "digits", "period", "algo"))
 
 
 def _read_stratum(item: Any) -> _Account:
     codes = partial(
         OneTimeCodes.build,
-        decode_seed(a_text(item, "Secret")),
-        kind=_STRATUM_KINDS.get(a_text(item, "Type"), "unknown"),
-        digits=a_text(item, "Digits"),
-        period=a_text(item, "Period"),
-        algorithm=_STRATUM_ALGORITHMS.get(a_text(item, "Algorithm"), "unknown"),
+        decode_seed(get_str(item, "Secret")),
+        kind=_STRATUM_KINDS.get(get_str(item, "Type"), "unknown"),
+        digits=get_str(item, "Digits"),
+        period=get_str(item, "Period"),
+        algorithm=_STRATUM_ALGORITHMS.get(get_str(item, "Algorithm"), "unknown"),
     )
-    return _Account(a_text(item, "Issuer"), a_text(item, "Username"), codes)
+    return _Account(get_str(item, "Issuer"), get_str(item, "Username"), codes)
 
 
 def _read_proton(item: Any) -> _Account:
-    content = a_dict(item, "content")
-    uri = a_text(content, "uri")
+    content = get_dict(item, "content")
+    uri = get_str(content, "uri")
     try:
         url = split_url(uri)
     except CorruptError:  # steam://SEED has no label
-        return _Account("", a_text(content, "name"), partial(OneTimeCodes.read, uri), a_text(item, "note"))
-    if a_text(content, "entry_type") == "Steam":
+        return _Account("", get_str(content, "name"), partial(OneTimeCodes.read, uri), get_str(item, "note"))
+    if get_str(content, "entry_type") == "Steam":
         url = url._replace(kind="steam")
-    return _Account(url.issuer, a_text(content, "name") or url.account, url.read_codes, a_text(item, "note"))
+    return _Account(url.issuer, get_str(content, "name") or url.account, url.read_codes, get_str(item, "note"))

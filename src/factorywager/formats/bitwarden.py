@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from . import json
-from .document import Document, joined, verified
-from .found import Found, ValueOrigin
+from .document import Document, join_key_path, verify_places
+from .found import FoundValue, ValueOrigin
 from .items import MISSING_ATTACHMENT, mark_seed, title_accounts
-from .json_text import parsed
-from .nested import a_dict, a_list, a_text, is_one, named
+from .json_text import parse_json
+from .nested import get_dict, get_list, get_str, is_one, make_unique_paths
 
 name = "bitwarden"
 
@@ -32,15 +32,15 @@ def recognizes(file: str) -> bool:
     return last.startswith("bitwarden") and last.endswith(".json")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text, as ``GitHub.login.password`` and ``GitHub.FIELD.value``; an item's name is part of the other keys.
 
     Raises:
         CorruptError: the file is not JSON, has no items, or is an encrypted export.
     """
     document = Document(raw, file)
-    leaves = json.leaves(document)
-    names = _names(document)
+    leaves = json.read_leaves(document)
+    names = _make_key_namer(document)
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
     types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and is_one(leaf.value)]
     hidden = {key.removesuffix("type") + "value" for key in types}
@@ -56,7 +56,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
                 found = found._replace(origin=MISSING_ATTACHMENT)
             founds.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
     founds = title_accounts(founds, names.accounts)
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -65,21 +65,22 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def _values(document: Document) -> dict[str, str]:
-    values = json.scalars(document)
-    names = _names(document)
+    values = json.read_scalars(document)
+    names = _make_key_namer(document)
     return {key: value for path, value in values.items() if (key := names(path))}
 
 
-class _Names:
+class _KeyNamer:
     """Makes the keys of the values: replaces each number in a path by the name that the export has for it."""
 
     def __init__(self, items: list[Any]) -> None:
-        self._items = named(a_text(item, "name") for item in items)
+        self._items = make_unique_paths(get_str(item, "name") for item in items)
         self.accounts = {
-            path: a_text(a_dict(item, "login"), "username") for path, item in zip(self._items, items, strict=True)
+            path: get_str(get_dict(item, "login"), "username") for path, item in zip(self._items, items, strict=True)
         }
         self._fields = {
-            f"{at}": named(a_text(field, "name") for field in a_list(item, "fields")) for at, item in enumerate(items)
+            f"{at}": make_unique_paths(get_str(field, "name") for field in get_list(item, "fields"))
+            for at, item in enumerate(items)
         }
 
     def __call__(self, key: str) -> str:
@@ -92,19 +93,19 @@ class _Names:
         title = self._items[int(item)]
         if re.fullmatch(r"\.name|\.fields\[[0-9]+\]\.name", rest):
             return ""
-        return joined(title if field is None else (*title, *self._fields[item][int(field)])) + rest
+        return join_key_path(title if field is None else (*title, *self._fields[item][int(field)])) + rest
 
 
-def _names(document: Document) -> _Names:
+def _make_key_namer(document: Document) -> _KeyNamer:
     """The names in a document that is known to be JSON."""
-    root, _ = parsed(document)
-    items = root if isinstance(root, list) else a_list(root, "items")
+    root, _ = parse_json(document)
+    items = root if isinstance(root, list) else get_list(root, "items")
     if isinstance(root, dict) and root.get("encrypted") is True:
-        document.refuse(
+        document.reject(
             0,
             "encrypted Bitwarden exports are not supported",
             "export again as unencrypted .json, and delete that file after migrating",
         )
     if not items:
-        document.refuse(0, "not a Bitwarden export (no items found)")
-    return _Names(items)
+        document.reject(0, "not a Bitwarden export (no items found)")
+    return _KeyNamer(items)

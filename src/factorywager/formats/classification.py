@@ -13,17 +13,17 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ..detection.indirect_values import instruction, without_substitutions
+from ..detection.indirect_values import describe_indirect_value, mask_substitutions
 from ..detection.marked_pattern import MarkedPattern
-from ..detection.names import explains_random_value, is_plain, is_setting, named
+from ..detection.names import classify_name, explains_random_value, is_plain, is_setting
 from ..detection.placeholders import is_placeholder
-from ..detection.tokens import Token, known
+from ..detection.tokens import TokenKind, identify_token
 from ..model.named_tuple import NamedTuple
 from ..model.reference import is_reference
 
 if TYPE_CHECKING:
-    from ..detection.heuristics import Look
-    from .found import Found
+    from ..detection.heuristics import Appearance
+    from .found import FoundValue
 
 # Variables that a builder copies into web pages, so that they are public whatever their names are.
 _PUBLIC_PREFIX: Final = MarkedPattern(
@@ -52,7 +52,7 @@ _INSIDE_NAMES: Final = (
     r"|sharedaccesssignature|access[-_]?key|secret[-_]?key|api[-_]?key|private[-_]?key|client[-_]?secret)"
 )
 _INSIDE_MARKS: Final = ("pass", "pwd", "secret", "token", "key", "signature")
-_INSIDE: Final = (
+_EMBEDDED_PATTERNS: Final = (
     (
         "connection string",
         MarkedPattern(
@@ -127,17 +127,17 @@ _URL_PASSWORD: Final = MarkedPattern(
 )
 _URL_USER: Final = MarkedPattern(r"https?://([A-Za-z0-9_.~%-]{16,256}):?@[^\s/@]{1,253}", "://", "@")
 # A key as the last part of a path, on a foreign host: the URL alone gives access to the account.
-_OTHERS_HOST: Final = (
+_EXTERNAL_HOST: Final = (
     r"(?i)(?:https?|wss?)://(?![^/]*(?:localhost|\.(?:local|internal|lan|test)|example\.(?:com|org|net)|[0-9.]+)(?::[0-9]+)?/)"
     r"[^\s/?#@]{3,253}"
 )
 _URL_PATH: Final = MarkedPattern(
-    rf"{_OTHERS_HOST}(?P<before>(?:/[^\s/?#]{{1,200}}){{0,8}})/(?<!/d/)(?<!/commit/)(?<!/tree/)(?<!/blob/)(?<!/raw/)(?P<key>[A-Za-z0-9_-]{{16,200}})/?",
+    rf"{_EXTERNAL_HOST}(?P<before>(?:/[^\s/?#]{{1,200}}){{0,8}})/(?<!/d/)(?<!/commit/)(?<!/tree/)(?<!/blob/)(?<!/raw/)(?P<key>[A-Za-z0-9_-]{{16,200}})/?",
     "://",
 )
 # Or at its beginning, or after a telling word: conda's channels, PagerDuty's hooks, Google's calendars.
 _KEY_IN_PATH: Final = MarkedPattern(
-    rf"{_OTHERS_HOST}/(?:"
+    rf"{_EXTERNAL_HOST}/(?:"
     r"(?:(?:v[0-9]/)?|(?:[^\s?#]{0,300}/)?(?:t|key|token|integrations?|hooks?)/)(?P<key>[A-Za-z0-9_-]{16,200})(?:/[^\s/?#.]{1,60}){1,4}/?"
     r"|[^\s?#]{0,300}/private-(?P<calendar>[0-9a-f]{32})/[a-z]+\.ics)",
     "://",
@@ -173,7 +173,7 @@ _CONTAINER: Final = MarkedPattern(
     r"(?i)(.{0,500}(?:[a-z][_-]?keys|bearer|tokens?|passwords?|secrets?))(?:\.\"[^\"]+\"|\.[^.\"]+)\Z", "."
 )
 
-_MOST_FIELDS: Final = 2000  # that are judged in one JSON value
+_MAX_FIELDS: Final = 2000  # that are judged in one JSON value
 _SPACE: Final = string.whitespace  # ASCII's, as in the patterns of `detection.tokens`
 _SWITCHES: Final = ("true", "false", "yes", "no", "on", "off")
 PLACEHOLDER: Final = "a placeholder"  # `Judgement.why_not` of one
@@ -189,7 +189,7 @@ class Suspicion(NamedTuple):
     """
 
     reason: str
-    token: Token | None = None
+    token: TokenKind | None = None
 
 
 class Judgement(NamedTuple):
@@ -209,36 +209,36 @@ class Judgement(NamedTuple):
     stays: bool = False
 
 
-def judged(found: Found, *, example: bool = False) -> Judgement:
+def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
     """Judge a value of a file.
 
     Args:
-        example: see `judge`.
+        example: see `judge_value`.
 
     .. versionadded:: 1.4
     """
-    judgement = judge(found.beside or found.key, found.value, secret=found.secret, example=example)
+    judgement = judge_value(found.beside or found.key, found.value, secret=found.secret, example=example)
     if found.origin is None:
         return judgement
     return Judgement(None if found.origin.outside else judgement.suspicion, found.origin.what, stays=True)
 
 
-def suspect(key: str, value: str) -> Suspicion | None:
+def find_suspicion(key: str, value: str) -> Suspicion | None:
     """The reason why the value is probably a secret; ``None`` for configuration and for placeholders.
 
     Args:
-        key: its name in the file (`formats.found.Found.key`).
+        key: its name in the file (`formats.found.FoundValue.key`).
     """
     text = value.strip(_SPACE)
-    if not text or instruction(text) is not None:
+    if not text or describe_indirect_value(text) is not None:
         return None
-    token = known(text)
-    suspicion = _suspicion(key, text, token)
+    token = identify_token(text)
+    suspicion = _find_suspicion(key, text, token)
     # last, because the expression for placeholders is the largest
-    return None if suspicion is None or _stands_for_another(text, token) else suspicion
+    return None if suspicion is None or _is_stand_in(text, token) else suspicion
 
 
-def judge(key: str, value: str, *, secret: bool | None = None, example: bool = False) -> Judgement:
+def judge_value(key: str, value: str, *, secret: bool | None = None, example: bool = False) -> Judgement:
     """Judge a value by its name and its text.
 
     Args:
@@ -251,18 +251,18 @@ def judge(key: str, value: str, *, secret: bool | None = None, example: bool = F
     text = value.strip(_SPACE)
     if not text:
         return Judgement(None, "empty")
-    what = instruction(text)
+    what = describe_indirect_value(text)
     if what is not None:
         return Judgement(None, what, stays=True)
-    token = known(text)
+    token = identify_token(text)
     if secret is not None and not example and (secret or token is not None):
         return Judgement(Suspicion("the file's format" if token is None else token.name, token))
-    if _stands_for_another(text, token, example=example):
-        is_switch = text.lower() in _SWITCHES and not named(key, text)
+    if _is_stand_in(text, token, example=example):
+        is_switch = text.lower() in _SWITCHES and not classify_name(key, text)
         return Judgement(None, CONFIGURATION if is_switch else PLACEHOLDER)
     if secret is not None:
         return Judgement(Suspicion("the file's format")) if secret else Judgement(None, CONFIGURATION)
-    return _judged(key, text, token)
+    return _judge_by_content(key, text, token)
 
 
 def is_value(key: str, value: str) -> bool:
@@ -270,36 +270,43 @@ def is_value(key: str, value: str) -> bool:
 
     .. versionadded:: 1.4
     """
-    judgement = judge(key, value)
+    judgement = judge_value(key, value)
     return not judgement.stays and judgement.why_not not in ("empty", PLACEHOLDER)
 
 
-def rate_randomness(value: str) -> Look:
+def rate_randomness(value: str) -> Appearance:
     """The look of a value's most random part, whatever its name; a long unbroken part counts as random.
 
     A host does not count, because cloud providers generate those.
 
     .. versionadded:: 1.5
     """
-    from ..detection.heuristics import Look, look
+    from ..detection.heuristics import Appearance, classify_value
 
     text = re.sub(_HOST, lambda host: f" {host[1] or ''} ", value[:20_000])
     parts = [part for part in re.split(r"[\s,;:'\"]+|[/?&=]" if "://" in value else r"[\s,;:'\"]+", text) if part]
-    return max((Look.RANDOM if _UNBROKEN.search(part) else look(part) for part in parts), default=Look.NOTHING)
+    return max(
+        (Appearance.RANDOM if _UNBROKEN.search(part) else classify_value(part) for part in parts),
+        default=Appearance.NOTHING,
+    )
 
 
-def _judged(key: str, text: str, token: Token | None) -> Judgement:
-    suspicion = _suspicion(key, text, token)
+def _judge_by_content(key: str, text: str, token: TokenKind | None) -> Judgement:
+    suspicion = _find_suspicion(key, text, token)
     if suspicion is not None:
         return Judgement(suspicion)
     if is_public_name(key):
         return Judgement(None, "public: it becomes part of web pages")
     if _PUBLIC_VALUE.fullmatch(text):
         return Judgement(None, "public")
-    return Judgement(None, "made of a variable", stays=True) if _refers(text) else Judgement(None, CONFIGURATION)
+    return (
+        Judgement(None, "made of a variable", stays=True)
+        if _substitutes_secret(text)
+        else Judgement(None, CONFIGURATION)
+    )
 
 
-def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
+def _find_suspicion(key: str, text: str, token: TokenKind | None) -> Suspicion | None:
     """The reason why a text is probably a secret, unless it stands for another."""
     public = is_public_name(key)
     if token is not None and not (public and token.name in _PUBLIC_SHAPES):
@@ -308,26 +315,26 @@ def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
         return None
     if public and text.startswith(("http://", "https://", "ws://", "wss://")) and not _URL_PASSWORD.match(text):
         return None  # a browser requests it, as it does a Sentry DSN
-    reason = _inside(text)
+    reason = _find_embedded_secret(text)
     if reason is None and not public:
-        reason = _by_name_or_look(key, text) or _find_in_json(key, text)
+        reason = _check_name_and_randomness(key, text) or _find_in_json(key, text)
     return None if reason is None else Suspicion(reason)
 
 
-def _by_name_or_look(key: str, text: str) -> str | None:
-    is_named = named(key, text)
+def _check_name_and_randomness(key: str, text: str) -> str | None:
+    is_named = classify_name(key, text)
     if (is_named is None or key.endswith('"')) and (container := _CONTAINER.match(key)) is not None:
-        is_named = named(container[1], text)
+        is_named = classify_name(container[1], text)
     if is_named:
         return None if is_setting(text) else "name"
     if is_named is None:
         return "random" if _is_random(text) else None
     if not _ONE_PIECE.fullmatch(text) or explains_random_value(key):
         return None
-    from ..detection.heuristics import Look, look
+    from ..detection.heuristics import Appearance, classify_value
 
     # PRIMARY_KEY may name a column, but not with such a value
-    return "random" if _is_random(text) or (text.isalnum() and look(text) is Look.RANDOM) else None
+    return "random" if _is_random(text) or (text.isalnum() and classify_value(text) is Appearance.RANDOM) else None
 
 
 def _find_in_json(key: str, text: str) -> str | None:
@@ -335,8 +342,8 @@ def _find_in_json(key: str, text: str) -> str | None:
         return None
     from .json_fields import list_fields
 
-    for name, value in islice(list_fields(key, text), _MOST_FIELDS):
-        suspicion = suspect(name, value)
+    for name, value in islice(list_fields(key, text), _MAX_FIELDS):
+        suspicion = find_suspicion(name, value)
         # Names such as "auth" and "cookie" also hold settings: `{"auth": "none"}`.
         is_word = len(value) < 12 or " " in value or is_plain(value) or not any(map(str.isdigit, value))
         is_telling = any(mark in name.lower() for mark in ("pass", "secret", "token"))
@@ -345,13 +352,13 @@ def _find_in_json(key: str, text: str) -> str | None:
     return None
 
 
-def passwords_in_commands(text: str) -> Iterator[tuple[int, int]]:
+def find_command_passwords(text: str) -> Iterator[tuple[int, int]]:
     """The spans of passwords in options of commands whose names do not show them: ``curl -u bob:…``.
 
     .. versionadded:: 1.4
     """
-    for at, value in _values_in_commands(without_substitutions(text)):
-        if not is_placeholder(value, example=True) and instruction(value) is None:
+    for at, value in _values_in_commands(mask_substitutions(text)):
+        if not is_placeholder(value, example=True) and describe_indirect_value(value) is None:
             yield at, at + len(value)
 
 
@@ -360,11 +367,11 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
     if not any(character.isspace() for character in text):
         return
     from ..detection.known_positions import COMMANDS
-    from ..detection.position import ends_of
+    from ..detection.position import find_mark_ends
 
     data = text.encode("latin-1", "replace")
     for command in COMMANDS:
-        for end in ends_of(command.marks, data):
+        for end in find_mark_ends(command.marks, data):
             for at, value in command.values(data, end):
                 yield at, value.decode("latin-1")
 
@@ -374,7 +381,7 @@ def is_public_name(key: str) -> bool:
     return _PUBLIC_PREFIX.fullmatch(key.rpartition(".")[2]) is not None
 
 
-def _stands_for_another(text: str, token: Token | None, *, example: bool = False) -> bool:
+def _is_stand_in(text: str, token: TokenKind | None, *, example: bool = False) -> bool:
     """Whether this is a reference to an entry, or a placeholder."""
     if is_reference(text) or is_placeholder(text, example=example) or _CODE_URL_ACCOUNT.match(text):
         return True
@@ -386,14 +393,14 @@ def _stands_for_another(text: str, token: Token | None, *, example: bool = False
     return False
 
 
-def _inside(text: str) -> str | None:
+def _find_embedded_secret(text: str) -> str | None:
     """The kind of text that has a password within the value; ``None`` if there is none."""
     if len(text) > 20_000:
         return None
-    for what, value in _values_inside(without_substitutions(text)):
-        if not is_placeholder(value) and instruction(value) is None:
+    for what, value in _values_inside(mask_substitutions(text)):
+        if not is_placeholder(value) and describe_indirect_value(value) is None:
             return what
-    if next(passwords_in_commands(text), None) is not None:
+    if next(find_command_passwords(text), None) is not None:
         return "option of a command"
     if _URL_PASSWORD.match(text):
         return "URL with a password"
@@ -408,10 +415,13 @@ def _is_webhook(text: str) -> bool:
     url = _HOOK_URL.match(text)
     if url is None:
         return False
-    from ..detection.heuristics import Look, look
+    from ..detection.heuristics import Appearance, classify_value
 
     parts = (part for part in (url[1] or url[2]).split("/") if _PATH_KEY.fullmatch(part))
-    return any((look(part) is Look.RANDOM or _is_random(part)) and not _COMMIT.fullmatch(part) for part in parts)
+    return any(
+        (classify_value(part) is Appearance.RANDOM or _is_random(part)) and not _COMMIT.fullmatch(part)
+        for part in parts
+    )
 
 
 def _has_key_in_path(text: str) -> bool:
@@ -424,19 +434,19 @@ def _has_key_in_path(text: str) -> bool:
 
 def _values_inside(text: str) -> Iterator[tuple[str, str]]:
     """Each text in the place of a password within a value, after the kind of text around it."""
-    for what, pattern in _INSIDE:
+    for what, pattern in _EMBEDDED_PATTERNS:
         for found in pattern.finditer(text):
             value = next((group for group in found.groups() if group), "")
             if value:
                 yield what, value
 
 
-def _refers(text: str) -> bool:
+def _substitutes_secret(text: str) -> bool:
     """Whether a shell puts a secret into this command: ``mysql --password="$(cat FILE)"``."""
-    if len(text) > 20_000 or (command := without_substitutions(text)) == text:
+    if len(text) > 20_000 or (command := mask_substitutions(text)) == text:
         return False
     places = (*_values_inside(command), *_values_in_commands(command))
-    return any(instruction(value.strip("'\"")) is not None for _, value in places)
+    return any(describe_indirect_value(value.strip("'\"")) is not None for _, value in places)
 
 
 def _is_random(text: str) -> bool:

@@ -17,21 +17,21 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from ..detection.names import named as says_secret
+from ..detection.names import classify_name as says_secret
 
 
 def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-def folded(text: str) -> str:
+def fold_name(text: str) -> str:
     """A name without its accents, marks and spaces, in small letters: ``motdepasse`` for ``Mot de passe``."""
     apart = unicodedata.normalize("NFKD", text.casefold())
     return "".join(character for character in apart if character.isalnum())
 
 
 def _names(text: str) -> frozenset[str]:
-    return frozenset(folded(name) for name in text.split(","))
+    return frozenset(fold_name(name) for name in text.split(","))
 
 
 # "Password" in the languages in which browsers and password managers are used.
@@ -60,7 +60,7 @@ _QUESTIONS: Final = _words("has is no use uses needs require requires change res
 # 1Password 7 adds to the names of fields: `PIN(telephonePin)` on macOS, `2: PIN` on Windows.
 _DECORATION: Final = re.compile(r"(?<=\S)\(\w+\)\Z|\A(?:\S+ )?[0-9]+: ")
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\sA-Za-z0-9_.:/()-]+")
-_LONGEST_NAME: Final = 40  # characters; no source but judgement
+_MAX_NAME_LENGTH: Final = 40  # characters; no source but judgement
 _VALUES: Final = ("value", "secret value")
 
 _TITLES: Final = ("name", "title", "variable", "user name", "service", "account", "item", "site", "id")
@@ -79,7 +79,7 @@ _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host
 
 def is_password(name: str) -> bool:
     """Whether a column of this name has passwords: ``login_password``, ``Contraseña``."""
-    if folded(name).rstrip("0123456789") in _PASSWORDS:
+    if fold_name(name).rstrip("0123456789") in _PASSWORDS:
         return True
     words = [word.lower() for word in _WORD.findall(name)]
     return has_known_words(name) and not _PASSWORDS.isdisjoint(words) and words[-1] in (*_PASSWORDS, "value")
@@ -107,10 +107,10 @@ def has_known_words(name: str) -> bool:
 def is_plain(name: str) -> bool:
     """Whether this looks like a name, and not like a value: letters with spaces, dashes and underscores."""
     letters = unicodedata.normalize("NFC", name).translate({ord(mark): None for mark in " _-"})
-    return len(name) <= _LONGEST_NAME and letters.isalpha()
+    return len(name) <= _MAX_NAME_LENGTH and letters.isalpha()
 
 
-def names_columns(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
+def is_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
     """Whether a row is the one that names the columns.
 
     Args:
@@ -155,7 +155,7 @@ class Columns(NamedTuple):
         return cells[self.first].strip(), self.first
 
 
-def columns(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
+def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
     """The columns of a table, from the row that names them."""
     names = [cell.strip() for cell in cells]
     numbers = {int(each) - 1 for each in chosen if each.isdecimal()}
@@ -168,35 +168,35 @@ def columns(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
     ]
     lowered = [name.lower() for name in names]
     others = frozenset(at for at, name in enumerate(lowered) if name.endswith(("_element", " element")))
-    return Columns(shown, passwords, others, _title(lowered), _first(lowered, passwords))
+    return Columns(shown, passwords, others, _find_title_column(lowered), _find_first_plain_column(lowered, passwords))
 
 
-def numbered(chosen: Sequence[str]) -> Columns | None:
+def make_numbered_columns(chosen: Sequence[str]) -> Columns | None:
     """The columns of a table in which no row names them; ``None`` if the user has given none by its number."""
     numbers = frozenset(int(each) - 1 for each in chosen if each.isdecimal() and int(each))
     if not numbers:
         return None
     names = ["password" if at in numbers else "" for at in range(max(numbers) + 1)]
-    return Columns(names, numbers, frozenset(), None, _first(names, numbers))
+    return Columns(names, numbers, frozenset(), None, _find_first_plain_column(names, numbers))
 
 
-def _title(names: Sequence[str]) -> int | None:
+def _find_title_column(names: Sequence[str]) -> int | None:
     words = (*_TITLES, *(_TITLES_BESIDE_VALUES if any(word in names for word in _VALUES) else ()))
     title = next((names.index(word) for word in words if names.count(word) == 1), None)
     if title is None or names[title] in _WEAK_TITLES:
-        title = next((at for at, name in enumerate(names) if folded(name) in _FOREIGN_TITLES), title)
+        title = next((at for at, name in enumerate(names) if fold_name(name) in _FOREIGN_TITLES), title)
     if title is None:
-        title = next((at for at, name in enumerate(names) if folded(name) in _LABELS), None)
+        title = next((at for at, name in enumerate(names) if fold_name(name) in _LABELS), None)
     return title
 
 
-def _first(names: Sequence[str], passwords: frozenset[int]) -> int | None:
+def _find_first_plain_column(names: Sequence[str], passwords: frozenset[int]) -> int | None:
     """The first column that has no secrets."""
     return next(
         (
             at
             for at, name in enumerate(names)
-            if at not in passwords and not (name in _VALUES or folded(name) in _NO_NAMES or says_secret(name, ""))
+            if at not in passwords and not (name in _VALUES or fold_name(name) in _NO_NAMES or says_secret(name, ""))
         ),
         None,
     )
@@ -208,7 +208,7 @@ _LABELLED: Final = re.compile(r"(?P<label>[^\s:](?:[^:\r\n]{0,40}[^\s:])?):(?!//
 _KIND: Final = ("NoteType", "SecretType")  # then a line without a name continues the one before
 
 
-class Labelled(NamedTuple):
+class LabelledValue(NamedTuple):
     """The name of a value, and where the value is.
 
     Attributes:
@@ -222,7 +222,7 @@ class Labelled(NamedTuple):
     secret: bool
 
 
-def first_of_pairs(rows: Sequence[Sequence[str]]) -> int | None:
+def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
     """The first row of values in a table of pairs; ``None`` for any other table.  A title may stand above it."""
     begin = next((at for at, row in enumerate(rows) if sum(map(bool, row)) > 1), len(rows))
     rows = rows[begin:]
@@ -237,22 +237,22 @@ def first_of_pairs(rows: Sequence[Sequence[str]]) -> int | None:
     return begin if is_repeated and any(map(is_password, labels)) else None
 
 
-def labelled_pairs(row: Sequence[str]) -> list[Labelled]:
+def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
     """The values of a row of pairs, which begin after its title."""
     made = []
     for at, cell in enumerate(_labels(row)):
         name = cell.strip().lstrip(_MARK).strip()
         is_secret = cell.strip().startswith(_MARK) or is_password(name)
         shown = name if is_secret or has_known_words(name) or is_plain(name) else ""
-        made.append(Labelled(shown, 2 * at + 2, 2 * at + 3, is_secret))
+        made.append(LabelledValue(shown, 2 * at + 2, 2 * at + 3, is_secret))
     if len(row) > 1 and len(row) % 2 == 0:
-        made.append(Labelled("note", len(row) - 1, len(row), secret=False))
+        made.append(LabelledValue("note", len(row) - 1, len(row), secret=False))
     return made
 
 
-def labelled_lines(text: str) -> list[Labelled]:
+def parse_labelled_lines(text: str) -> list[LabelledValue]:
     """The values of a field that is a login in lines; none for any other text."""
-    made: list[Labelled] = []
+    made: list[LabelledValue] = []
     for line in _LINE.finditer(text):
         found = _LABELLED.fullmatch(line[0])
         if found is not None:
@@ -260,7 +260,7 @@ def labelled_lines(text: str) -> list[Labelled]:
             if made and made[0].label in _KIND:  # a program wrote it, so a space after the colon is part of the value
                 begin = line.start() + found.end("label") + 1
             is_secret = is_password(found["label"]) or says_secret(found["label"], found["value"]) is True
-            made.append(Labelled(found["label"], begin, end, is_secret))
+            made.append(LabelledValue(found["label"], begin, end, is_secret))
         elif line[0].strip():
             if not made or made[0].label not in _KIND:
                 return []

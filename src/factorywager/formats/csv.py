@@ -1,7 +1,7 @@
 """CSV files: tables whose columns are named, as spreadsheets, browsers, password managers and people write them.
 
-A value's key consists of its row's name and its column's; see `columns`.  A table in which nothing names the columns is
-refused, because its first line may be the first secret.  A title may stand above that line.
+A value's key consists of its row's name and its column's; see `parse_header_row`.  A table in which nothing names the
+columns is refused, because its first line may be the first secret.  A title may stand above that line.
 """
 
 from __future__ import annotations
@@ -11,20 +11,28 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape, unescape
 from typing import Final, NamedTuple
 
-from .columns import Columns, columns, first_of_pairs, labelled_lines, labelled_pairs, names_columns, numbered
-from .document import Document, Path, bounded, joined, verified
-from .found import Found
+from .columns import (
+    Columns,
+    find_first_pair_row,
+    is_header_row,
+    make_numbered_columns,
+    parse_header_row,
+    parse_labelled_lines,
+    parse_pair_row,
+)
+from .document import Document, KeyPath, check_value_limits, join_key_path, verify_places
+from .found import FoundValue
 from .items import CARDS, SEEDS, find_account, fold_label, list_secret_labels, mark_seed, title_accounts
-from .nested import named
-from .table import Cell, Layout, settled, sketches
+from .nested import make_unique_paths
+from .table import Cell, Layout, preview_table, resolve_layout
 
 name = "csv"
 
 _ENTITY: Final = re.compile(r"&(?:amp|lt|gt|quot|apos|#0?39|#x27);")
 _MARKUP: Final = re.compile(r"[&<>]")
-_OF_LASTPASS: Final = frozenset({"grouping", "extra", "fav"})
+_LASTPASS_COLUMNS: Final = frozenset({"grouping", "extra", "fav"})
 # KeePass quotes every field, and escapes quotes and backslashes with a backslash (its KeePassCsv1x.cs).
-_OF_KEEPASS: Final = ("Account", "Login Name", "Password", "Web Site", "Comments")
+_KEEPASS_COLUMNS: Final = ("Account", "Login Name", "Password", "Web Site", "Comments")
 _HINT: Final = (
     "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
@@ -39,7 +47,7 @@ def recognizes(file: str) -> bool:
     return file.lower().endswith((".csv", ".tsv"))
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> list[FoundValue]:
     """Every field except the names: ``GitHub.password``, or ``[2].password`` in the third row if nothing names it.
 
     Args:
@@ -51,8 +59,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     document = Document(raw, file, wide=True)
     values = list(_values(document, chosen))
     founds = [
-        Found(
-            joined(value.path),
+        FoundValue(
+            join_key_path(value.path),
             value.field.text,
             document.line(value.field.begin),
             (document.place(value.field.begin, value.field.end, value.write),),
@@ -68,14 +76,14 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
             _mark_item_field(found, label) if label in secrets else found
             for found, label in zip(founds, labels, strict=True)
         ]
-    rows: dict[Path, dict[str, str]] = {}
+    rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
         rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
     founds = title_accounts(founds, {row: find_account(fields) for row, fields in rows.items()})
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment, chosen))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment, chosen))
 
 
-def _mark_item_field(found: Found, label: str) -> Found:
+def _mark_item_field(found: FoundValue, label: str) -> FoundValue:
     if found.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
         return found
     return mark_seed(found) if label in SEEDS else found._replace(secret=True)
@@ -83,7 +91,7 @@ def _mark_item_field(found: Found, label: str) -> Found:
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {joined(value.path): value.field.text for value in _values(Document(raw, file, wide=True), chosen)}
+    return {join_key_path(value.path): value.field.text for value in _values(Document(raw, file, wide=True), chosen)}
 
 
 def has_header(text: str) -> bool:
@@ -91,19 +99,21 @@ def has_header(text: str) -> bool:
 
     .. versionadded:: 1.4
     """
-    return any(len(sketch.rows[0]) > 1 and names_columns(sketch.rows[0]) for sketch in sketches(text[:_LONGEST_HEAD]))
+    return any(
+        len(sketch.rows[0]) > 1 and is_header_row(sketch.rows[0]) for sketch in preview_table(text[:_MAX_HEADER_LENGTH])
+    )
 
 
-_LONGEST_HEAD: Final = 10_000  # characters
+_MAX_HEADER_LENGTH: Final = 10_000  # characters
 
 
 class _Value(NamedTuple):
-    path: Path
+    path: KeyPath
     field: Cell
     write: Callable[[str], bytes]
     secret: bool | None
     remarks: tuple[str, ...] = ()
-    row: Path = ()  # the start of the path
+    row: KeyPath = ()  # the start of the path
 
 
 class _Table(NamedTuple):
@@ -116,55 +126,55 @@ class _Table(NamedTuple):
 
 def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     """Every field with its path; the fields that name columns and rows are only in the paths."""
-    table = _table(document, chosen)
+    table = _detect_table(document, chosen)
     if table is None:
         return
-    is_keepass = table.columns is not None and set(table.columns.names).issuperset(_OF_KEEPASS)
-    is_escaped = is_keepass and f'"{_OF_KEEPASS[1]}"' in document.text  # a spreadsheet drops these quotes
-    layout, rows = settled(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
+    is_keepass = table.columns is not None and set(table.columns.names).issuperset(_KEEPASS_COLUMNS)
+    is_escaped = is_keepass and f'"{_KEEPASS_COLUMNS[1]}"' in document.text  # a spreadsheet drops these quotes
+    layout, rows = resolve_layout(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
     doubling = (_UNESCAPED,) if layout.is_escaped else (_DOUBLED,) if is_keepass else ()
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
-    every = _of_pairs(rows, chosen) if table.columns is None else _of_columns(rows, table.columns)
+    every = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
     count = 0
     for row, column, field, secret in every:
-        for part in _within(document, layout, (*row, *column), field, secret):
-            bounded(part.path, count, document)
+        for part in _split_cell(document, layout, (*row, *column), field, secret):
+            check_value_limits(part.path, count, document)
             count += 1
             is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
             value = part._replace(row=row, remarks=part.remarks + (doubling if is_doubled else ()))
-            yield _decoded(value) if is_encoded else value
+            yield _unescape_html(value) if is_encoded else value
 
 
-def _table(document: Document, chosen: Sequence[str]) -> _Table | None:
+def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
     """Read the first rows; ``None`` for an empty table.
 
     Raises:
         CorruptError: no row names the columns.
     """
-    every = sketches(document.text, tabs=document.file.lower().endswith(".tsv"))
+    every = preview_table(document.text, tabs=document.file.lower().endswith(".tsv"))
     if not every:
         return None
     for layout, rows in every:
-        if (first := first_of_pairs(rows)) is not None:
+        if (first := find_first_pair_row(rows)) is not None:
             return _Table(layout, first, None)
     for layout, rows in every:
-        at = next((at for at, row in enumerate(rows) if len(row) > 1 and names_columns(row, chosen)), None)
+        at = next((at for at, row in enumerate(rows) if len(row) > 1 and is_header_row(row, chosen)), None)
         if at is not None:
             if any(sum(map(bool, map(str.strip, row))) > 1 for row in rows[:at]):
-                document.refuse(layout.begin, "unexpected data above the header row", "remove this line")
-            head, there = columns(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
+                document.reject(layout.begin, "unexpected data above the header row", "remove this line")
+            head, there = parse_header_row(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
             if absent := [each for each in chosen if not each.isdecimal() and each not in there]:
                 hint = f"available columns: {', '.join(filter(None, head.names))}"
-                document.refuse(layout.begin, f"column not found: {', '.join(absent)}", hint)
+                document.reject(layout.begin, f"column not found: {', '.join(absent)}", hint)
             return _Table(layout, at + 1, head)
     layout, rows = max(every, key=lambda each: len(each.rows[0]))
-    if len(rows[0]) == 1 and names_columns(rows[0], chosen):
-        return _Table(layout, 1, columns(rows[0], chosen))
-    of_numbers = numbered(chosen)
+    if len(rows[0]) == 1 and is_header_row(rows[0], chosen):
+        return _Table(layout, 1, parse_header_row(rows[0], chosen))
+    of_numbers = make_numbered_columns(chosen)
     if of_numbers is None:
         what = f"column not found: {', '.join(chosen)}" if chosen else "no header row found"
-        document.refuse(layout.begin, what, _HINT)
+        document.reject(layout.begin, what, _HINT)
     return _Table(layout, 0, of_numbers)
 
 
@@ -173,34 +183,40 @@ def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
     return not any(field.text.strip() or document.text[field.begin : field.end].strip() for field in row)
 
 
-def _of_columns(rows: Sequence[Sequence[Cell]], head: Columns) -> Iterator[tuple[Path, Path, Cell, bool | None]]:
-    names = named(head.names)
+def _iter_column_cells(
+    rows: Sequence[Sequence[Cell]], head: Columns
+) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
+    names = make_unique_paths(head.names)
     titles = [head.row([field.text for field in row]) for row in rows]
-    for title, (_, naming), row in zip(named(title for title, _ in titles), titles, rows, strict=True):
+    for title, (_, naming), row in zip(make_unique_paths(title for title, _ in titles), titles, rows, strict=True):
         for column, field in enumerate(row):
             if column != naming:
                 secret = True if column in head.passwords else False if column in head.others else None
                 yield title, names[column] if column < len(names) else (column,), field, secret
 
 
-def _of_pairs(rows: Sequence[Sequence[Cell]], chosen: Sequence[str]) -> Iterator[tuple[Path, Path, Cell, bool | None]]:
-    for title, row in zip(named(row[0].text for row in rows), rows, strict=True):
-        every = labelled_pairs([field.text for field in row])
-        for path, each in zip(named(each.label for each in every), every, strict=True):
+def _iter_pair_cells(
+    rows: Sequence[Sequence[Cell]], chosen: Sequence[str]
+) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
+    for title, row in zip(make_unique_paths(row[0].text for row in rows), rows, strict=True):
+        every = parse_pair_row([field.text for field in row])
+        for path, each in zip(make_unique_paths(each.label for each in every), every, strict=True):
             yield title, path, row[each.begin], each.secret or each.label.casefold() in chosen or None
 
 
-def _within(document: Document, layout: Layout, path: Path, field: Cell, secret: bool | None) -> Iterator[_Value]:
+def _split_cell(
+    document: Document, layout: Layout, path: KeyPath, field: Cell, secret: bool | None
+) -> Iterator[_Value]:
     """A field, or the lines of a login that it contains."""
     written = document.text[field.begin : field.end]
     is_quoted = written.startswith('"')
     inner = written[1:-1] if is_quoted else written
-    every = labelled_lines(inner) if secret is None and ":" in inner else []
+    every = parse_labelled_lines(inner) if secret is None and ":" in inner else []
     if not every:
         remarks = (_SPACED,) if secret and field.text != field.text.strip(" ") else ()
         yield _Value(path, field, layout.writer(is_quoted=is_quoted), secret, remarks)
         return
-    for name, each in zip(named(each.label for each in every), every, strict=True):
+    for name, each in zip(make_unique_paths(each.label for each in every), every, strict=True):
         part = inner[each.begin : each.end]
         begin = field.begin + is_quoted + each.begin
         inside = Cell(layout.read(part) if is_quoted else part, begin, begin + len(part))
@@ -210,10 +226,10 @@ def _within(document: Document, layout: Layout, path: Path, field: Cell, secret:
 def _is_encoded(text: str, head: Columns) -> bool:
     """Whether this is LastPass's export as a web page shows it: each ``&`` is written ``&amp;``."""
     rest, count = _ENTITY.subn("", text)
-    return count > 0 and {each.lower() for each in head.names} >= _OF_LASTPASS and _MARKUP.search(rest) is None
+    return count > 0 and {each.lower() for each in head.names} >= _LASTPASS_COLUMNS and _MARKUP.search(rest) is None
 
 
-def _decoded(value: _Value) -> _Value:
+def _unescape_html(value: _Value) -> _Value:
     text = unescape(value.field.text)
     if text == value.field.text:
         return value

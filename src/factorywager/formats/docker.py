@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from . import json
-from .document import Document, verified, without_places
-from .found import Found, Slot, ends_with
-from .manifests import as_base64, of_base64
+from .document import Document, verify_places, without_places
+from .found import FoundValue, Slot, path_ends_with
+from .manifests import decode_base64_text, make_base64_writer
 
 name = "docker"
 
@@ -21,10 +21,10 @@ _OLD_AUTH: Final = re.compile(rf"{_HOST}\.auth")  # in a .dockercfg, which is th
 
 def recognizes(file: str) -> bool:
     """The paths of docker and podman."""
-    return ends_with(file, ".docker/config.json", ".dockercfg", "containers/auth.json")
+    return path_ends_with(file, ".docker/config.json", ".dockercfg", "containers/auth.json")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text of the file; of an ``auth``, only the password, which is written back with the same user.
 
     Raises:
@@ -32,8 +32,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     """
     document = Document(raw, file)
     auth = _auth(file)
-    founds = [_decoded(found, auth) for found in json.leaves(document)]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [_decode_found(found, auth) for found in json.read_leaves(document)]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -42,16 +42,16 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def _auth(file: str) -> re.Pattern[str]:
-    return _OLD_AUTH if ends_with(file, ".dockercfg") else _AUTH
+    return _OLD_AUTH if path_ends_with(file, ".dockercfg") else _AUTH
 
 
 def _values(document: Document, auth: re.Pattern[str]) -> Iterator[tuple[str, str]]:
-    for key, value in json.scalars(document).items():
+    for key, value in json.read_scalars(document).items():
         account = decode_auth(value) if auth.fullmatch(key) else None
         yield key, value if account is None else account[1]
 
 
-def _decoded(found: Found, auth: re.Pattern[str]) -> Found:
+def _decode_found(found: FoundValue, auth: re.Pattern[str]) -> FoundValue:
     if not auth.fullmatch(found.key):
         return found._replace(secret=True) if found.key.endswith(_SECRETS) else found
     account = decode_auth(found.value)
@@ -64,7 +64,7 @@ def _decoded(found: Found, auth: re.Pattern[str]) -> Found:
 
 
 def _writer(user: str, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
-    encoded = as_base64(write)
+    encoded = make_base64_writer(write)
     return lambda password: encoded(f"{user}:{password}")
 
 
@@ -74,5 +74,5 @@ def decode_auth(value: str) -> tuple[str, str] | None:
     Line breaks in it are skipped, the user ends at the first colon and is not empty, and NULs around the password are
     no part of it.
     """
-    user, colon, password = (of_base64(value) or "").partition(":")
+    user, colon, password = (decode_base64_text(value) or "").partition(":")
     return (user, password.strip("\0")) if colon and user else None

@@ -16,25 +16,27 @@ from itertools import accumulate
 from typing import Any, Final, NoReturn, TypeAlias, TypeVar
 
 from ..errors import ArgumentValueError, CorruptError, UnavailableError
-from .found import Found, Slot, rewritten
+from .found import FoundValue, Slot, rewrite_values
 
 # More than any file of credentials has.  They bound time and memory for other files; no source but judgement.
-DEEPEST: Final = 100  # nesting
-MOST_VALUES: Final = 200_000
-LONGEST_KEY: Final = 512  # characters of a value's whole key
-_RETRIED: Final = 4 << 20  # the most bytes that `verified` reads again to find the values that have no place
+MAX_DEPTH: Final = 100  # nesting
+MAX_VALUES: Final = 200_000
+MAX_KEY_LENGTH: Final = 512  # characters of a value's whole key
+_MAX_RETRY_BYTES: Final = (
+    4 << 20
+)  # the most bytes that `verify_places` reads again to find the values that have no place
 
 OTHERS_STAY: Final = "duplicate lines with different values are not stored and stay in the file"
 NO_PLACE: Final = "the value cannot be replaced without changing other parts of the file"
 
-Path: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
+KeyPath: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
 T = TypeVar("T")
 
 _LINE_BREAK: Final = re.compile(r"\r\n|\n|\r")
 _BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 _BOM: Final = b"\xef\xbb\xbf"
-_WIDE_MARKS: Final = {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
+_UTF16_BOMS: Final = {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
 _CONTROL: Final = re.compile(r"[\0-\x08\x0e-\x1f]")
 _SAVE: Final = "save the file as UTF-8, for example"
 _CODE_PAGE: Final = (
@@ -45,7 +47,7 @@ _ON_WINDOWS: Final = sys.platform == "win32"  # which has no iconv, perl or tr
 _STRIP_MARK: Final = (
     "remove the byte-order mark, for example with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
 )
-WITHOUT_MARK: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
+REMOVE_BOM_HINT: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
 _WITHOUT_NUL: Final = (
     "remove the character in an editor" if _ON_WINDOWS else "remove the character, for example with: tr -d '\\000'"
 )
@@ -55,7 +57,7 @@ _WITH_NEWLINES: Final = (
     else "convert the line endings, for example with: tr '\\r' '\\n'"
 )
 # Marks that a web page, a chat or a word processor leaves in copied text, in places where a format has signs.
-_COPIED: Final = (
+_COPY_PASTE_ARTIFACTS: Final = (
     (re.compile(r"\s*```"), "remove this line: it is a Markdown code fence"),
     (
         re.compile(r"[ \t-]*[\u00a0\u202f]|.*[:=,][ \t]*[\u00a0\u202f]|[^:=]*[\u00a0\u202f][ \t]*[:=]"),
@@ -81,7 +83,7 @@ _OTHER_FILES: Final = {
     b"age-encryption.org/": ("an encrypted file", _DECRYPT.format("age --decrypt -i KEY")),
     b"$ANSIBLE_VAULT;": ("an encrypted file", _DECRYPT.format("ansible-vault view")),
 }
-_LOOKED_AT: Final = 512  # bytes, to distinguish UTF-16 from a binary file
+_SNIFF_SIZE: Final = 512  # bytes, to distinguish UTF-16 from a binary file
 
 
 class Document:
@@ -93,7 +95,7 @@ class Document:
 
     Attributes:
         text: without the byte-order mark.
-        is_marked: whether the file begins with one.
+        has_bom: whether the file begins with one.
 
     Raises:
         CorruptError: the file is not UTF-8, or contains a NUL.
@@ -107,26 +109,26 @@ class Document:
         for begin, (what, hint) in _OTHER_FILES.items():
             if raw.startswith(begin):
                 raise CorruptError(f"{file}: cannot read {what}", hint=hint)
-        encoding = _wide(raw)
+        encoding = _detect_wide_encoding(raw)
         is_wide = wide and encoding == "UTF-16"
         if encoding is not None and not is_wide:
-            what, hint = not_utf8(raw)
+            what, hint = describe_encoding_error(raw)
             raise CorruptError(f"{file}: {what}", hint=hint)
-        self._encoding = _WIDE_MARKS[raw[:2]] if is_wide else "utf-8"
-        self.is_marked = is_wide or raw.startswith(_BOM)
-        self._begin = 2 if is_wide else len(_BOM) if self.is_marked else 0
+        self._encoding = _UTF16_BOMS[raw[:2]] if is_wide else "utf-8"
+        self.has_bom = is_wide or raw.startswith(_BOM)
+        self._begin = 2 if is_wide else len(_BOM) if self.has_bom else 0
         try:
             self.text = raw[self._begin :].decode(self._encoding)
         except UnicodeDecodeError as error:
             if b"\0" in raw:
                 raise CorruptError(f"{file}: {_BINARY}") from None
             line = raw.count(b"\n", 0, self._begin + error.start) + 1
-            what, hint = not_utf8(raw)
+            what, hint = describe_encoding_error(raw)
             raise CorruptError(f"{file}, line {line}: {what}", hint=hint) from None
         if "\0" in self.text:
             if len(_CONTROL.findall(self.text)) * 10 > len(self.text):
                 raise CorruptError(f"{file}: {_BINARY}")
-            self.refuse(self.text.index("\0"), "unexpected NUL character", _WITHOUT_NUL)
+            self.reject(self.text.index("\0"), "unexpected NUL character", _WITHOUT_NUL)
 
     @cached_property
     def _line_begins(self) -> list[int]:
@@ -155,16 +157,16 @@ class Document:
             return Slot(offsets[begin], offsets[end], lambda text: write(text).decode().encode(encoding))
         return Slot(offsets[begin], offsets[end], write)
 
-    def need_lines(self) -> None:
+    def reject_cr_line_endings(self) -> None:
         """Refuse lines that end as on old Macs, for a format whose tools would read them as one.
 
         Raises:
             CorruptError: they end so.
         """
         if "\n" not in self.text and "\r" in self.text.strip():
-            self.refuse(0, "unsupported line endings (carriage return only)", _WITH_NEWLINES)
+            self.reject(0, "unsupported line endings (carriage return only)", _WITH_NEWLINES)
 
-    def misread(self, line: int, what: str, hint: str | None = None) -> NoReturn:
+    def reject_syntax(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a syntax error for a line, with a better hint if it or the line above has copy-and-paste artifacts.
 
         Raises:
@@ -173,26 +175,26 @@ class Document:
         for number in (line, line - 1):
             begin = self._line_begins[min(max(number, 1), len(self._line_begins)) - 1]
             written = _LINE_BREAK.split(self.text[begin:], maxsplit=1)[0]
-            copied = next((cause for sign, cause in _COPIED if sign.match(written)), None)
+            copied = next((cause for sign, cause in _COPY_PASTE_ARTIFACTS if sign.match(written)), None)
             if copied is not None:
-                self.refuse_line(max(number, 1), what, copied)
-        self.refuse_line(line, what, hint)
+                self.reject_line(max(number, 1), what, copied)
+        self.reject_line(line, what, hint)
 
-    def refuse(self, at: int, what: str, hint: str | None = None) -> NoReturn:
+    def reject(self, at: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a `CorruptError` with the file and the line of the character at ``at``."""
-        self.refuse_line(self.line(at), what, hint)
+        self.reject_line(self.line(at), what, hint)
 
-    def refuse_line(self, line: int, what: str, hint: str | None = None) -> NoReturn:
+    def reject_line(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a `CorruptError` with the file and this line."""
         raise CorruptError(f"{self.file}, line {line}: {what}", hint=hint) from None  # a parser's error quotes the line
 
 
-def not_utf8(raw: bytes) -> tuple[str, str]:
+def describe_encoding_error(raw: bytes) -> tuple[str, str]:
     """The error and the hint for a text that is not UTF-8.
 
     .. versionadded:: 1.4
     """
-    encoding = _wide(raw)
+    encoding = _detect_wide_encoding(raw)
     if encoding is None:
         return "invalid UTF-8", _NOTEPAD if _ON_WINDOWS else _CODE_PAGE
     return (
@@ -201,13 +203,13 @@ def not_utf8(raw: bytes) -> tuple[str, str]:
     )
 
 
-def _wide(raw: bytes) -> str | None:
+def _detect_wide_encoding(raw: bytes) -> str | None:
     """The name of the encoding, if the bytes are text in units of two or four bytes, with or without a mark."""
     if raw.startswith((b"\xff\xfe\0\0", b"\0\0\xfe\xff")):
         return "UTF-32"
     if raw.startswith((b"\xff\xfe", b"\xfe\xff")):
         return "UTF-16"
-    begin = raw[:_LOOKED_AT]
+    begin = raw[:_SNIFF_SIZE]
     if len(begin) < 4 or len(begin) % 2:
         begin = begin[:-1]
     for name, text, nulls in (("UTF-16LE", begin[::2], begin[1::2]), ("UTF-16BE", begin[1::2], begin[::2])):
@@ -221,34 +223,34 @@ def _width(point: int) -> int:
     return 1 if point < 0x80 else 2 if point < 0x800 else 3 if point < 0x10000 else 4
 
 
-def joined(parts: Iterable[str | int]) -> str:
+def join_key_path(parts: Iterable[str | int]) -> str:
     """A unique key for a path into nested values: ``auths."ghcr.io".auth``, ``items[3].name``."""
     key = ""
     for part in parts:
         if isinstance(part, int):
             key += f"[{part}]"
         else:
-            key += ("." if key else "") + (part if _BARE.fullmatch(part) else quoted(part))
+            key += ("." if key else "") + (part if _BARE.fullmatch(part) else quote_json(part))
     return key
 
 
 def is_long(path: Iterable[str | int]) -> bool:
-    """Whether the key of this path would be longer than `LONGEST_KEY`."""
-    return sum(len(part) if isinstance(part, str) else 1 for part in path) > LONGEST_KEY
+    """Whether the key of this path would be longer than `MAX_KEY_LENGTH`."""
+    return sum(len(part) if isinstance(part, str) else 1 for part in path) > MAX_KEY_LENGTH
 
 
-def bounded(path: Path, count: int, document: Document) -> None:
+def check_value_limits(path: KeyPath, count: int, document: Document) -> None:
     """Check one value's path; ``count`` is the number of values before it.
 
     Raises:
         CorruptError: there are more values, or longer paths, than in any file of credentials.
     """
-    if count >= MOST_VALUES:
+    if count >= MAX_VALUES:
         raise CorruptError(
-            f"{document.file}: too many values (the limit is {MOST_VALUES:,})", hint="split the file into smaller ones"
+            f"{document.file}: too many values (the limit is {MAX_VALUES:,})", hint="split the file into smaller ones"
         )
     if is_long(path):
-        raise CorruptError(f"{document.file}: a key is longer than {LONGEST_KEY} characters")
+        raise CorruptError(f"{document.file}: a key is longer than {MAX_KEY_LENGTH} characters")
     if any(isinstance(part, str) and has_surrogate(part) for part in path):
         raise CorruptError(f"{document.file}: a key is not valid Unicode (unpaired surrogate)")
 
@@ -258,7 +260,7 @@ def has_surrogate(text: str) -> bool:
     return _SURROGATE.search(text) is not None
 
 
-def needed(module: str, package: str, extra: str) -> Any:
+def import_optional(module: str, package: str, extra: str) -> Any:
     """A parser from an optional dependency.
 
     Args:
@@ -270,50 +272,52 @@ def needed(module: str, package: str, extra: str) -> Any:
     try:
         return import_module(module)
     except ImportError:
-        from ..model.installation import with_extra
+        from ..model.installation import format_extra_hint
 
-        raise UnavailableError(f"reading this format requires {package}", hint=with_extra(extra)) from None
+        raise UnavailableError(f"reading this format requires {package}", hint=format_extra_hint(extra)) from None
 
 
-def quoted(text: str) -> str:
+def quote_json(text: str) -> str:
     """The text as a JSON string."""
     import json
 
     return json.dumps(text, ensure_ascii=False)
 
 
-def verified(raw: bytes, founds: list[Found], reread: Callable[[bytes], Mapping[str, str]]) -> list[Found]:
+def verify_places(
+    raw: bytes, founds: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
+) -> list[FoundValue]:
     """Return the values, keeping only the places where a write changes that value and nothing else.
 
     Args:
         reread: reads a file as its tool does, by key; it may raise `CorruptError`.
     """
-    if _writable(raw, founds, founds, reread):
+    if _can_rewrite(raw, founds, founds, reread):
         return founds
-    few = len(founds) * len(raw) <= _RETRIED
+    few = len(founds) * len(raw) <= _MAX_RETRY_BYTES
     return [
-        found if not found.places or (few and _writable(raw, founds, [found], reread)) else without_places(found)
+        found if not found.places or (few and _can_rewrite(raw, founds, [found], reread)) else without_places(found)
         for found in founds
     ]
 
 
-def without_places(found: Found) -> Found:
+def without_places(found: FoundValue) -> FoundValue:
     """The same value, which must stay in its file."""
     return found._replace(places=(), remarks=(*found.remarks, NO_PLACE))
 
 
-def _writable(
-    raw: bytes, founds: list[Found], tried: list[Found], reread: Callable[[bytes], Mapping[str, str]]
+def _can_rewrite(
+    raw: bytes, founds: list[FoundValue], tried: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
 ) -> bool:
     markers = {found.key: f"fwMarker{number}" for number, found in enumerate(tried) if found.places}
     try:
-        changed = rewritten(raw, [(found, markers[found.key]) for found in tried if found.places])
+        changed = rewrite_values(raw, [(found, markers[found.key]) for found in tried if found.places])
         return dict(reread(changed)) == {found.key: markers.get(found.key, found.value) for found in founds}
     except (CorruptError, ArgumentValueError):
         return False
 
 
-def by_key(every: Iterable[T], key: Callable[[T], str]) -> dict[str, list[T]]:
+def group_by_key(every: Iterable[T], key: Callable[[T], str]) -> dict[str, list[T]]:
     """Occurrences by their key, both in the order of the file."""
     grouped: dict[str, list[T]] = {}
     for one in every:
@@ -321,7 +325,7 @@ def by_key(every: Iterable[T], key: Callable[[T], str]) -> dict[str, list[T]]:
     return grouped
 
 
-def repeated(lines: Iterable[int], which: str, *, alike: bool) -> tuple[str, ...]:
+def describe_duplicates(lines: Iterable[int], which: str, *, alike: bool) -> tuple[str, ...]:
     """The remarks on a name that is there more than once; none for a name that is not.
 
     Args:
@@ -338,6 +342,6 @@ def repeated(lines: Iterable[int], which: str, *, alike: bool) -> tuple[str, ...
     return (remark,) if alike else (remark, OTHERS_STAY)
 
 
-def cannot_hold(kind: str, what: str) -> ArgumentValueError:
+def make_unwritable_error(kind: str, what: str) -> ArgumentValueError:
     """The error that a `Slot.write` raises for text that this format cannot hold."""
     return ArgumentValueError(f"cannot write a value {what} to {kind}")

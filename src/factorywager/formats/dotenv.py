@@ -15,9 +15,16 @@ from typing import Any, Final, NoReturn
 from ..errors import CorruptError
 from ..model.named_tuple import NamedTuple
 from ..model.reference import SCHEME, parse
-from .document import Document, bounded, by_key, cannot_hold, repeated, verified
-from .found import Found, ValueOrigin
-from .names import may_be_secret, variables
+from .document import (
+    Document,
+    check_value_limits,
+    describe_duplicates,
+    group_by_key,
+    make_unwritable_error,
+    verify_places,
+)
+from .found import FoundValue, ValueOrigin
+from .names import describe_variables, may_be_secret
 
 name = "dotenv"
 
@@ -36,11 +43,11 @@ _TAB_COMMENT: Final = re.compile(r"[^\S\r\n]*[^\S\r\n ]#")
 _ODD_SPACE: Final = re.compile(r"[^\S \t\r\n]|\ufeff")  # as the tools' languages differ in what is white space
 
 # Limits for ${…}: each line may double the one before, so that 1.3 KB become 10 GB.
-_MOST_REPLACED: Final = 16 << 20  # characters, of all lines
-_MOST_VARIABLES: Final = 100  # in a value, because python-dotenv takes quadratic time for them
+_MAX_EXPANDED: Final = 16 << 20  # characters, of all lines
+_MAX_VARIABLES: Final = 100  # in a value, because python-dotenv takes quadratic time for them
 
 # .env.json
-_OTHERS: Final = (".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".kdbx", ".1pux", ".sh")
+_OTHER_EXTENSIONS: Final = (".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".kdbx", ".1pux", ".sh")
 _VARIABLE_NAME: Final = re.compile(r"[A-Z_][A-Z0-9_]*")
 
 _COMMENTED: Final = re.compile(rf"[ \t]*#[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)=({SCHEME}[^\s'\"#]+)")
@@ -51,8 +58,8 @@ _BACKTICKS: Final = re.compile(
     r"(?:\A|(?<=[\r\n]))[^\S\r\n]*(?:export[^\S\r\n]+)?[A-Za-z_][\w.-]*[^\S\r\n]*=[^\S\r\n]*"
     r"(`[^`\r\n]*[\r\n][^`]*`)(?=[^\S\r\n]*(?:#[^\r\n]*)?(?:[\r\n]|\Z))"
 )
-_REPLACED: Final = str.maketrans("'\\$", "\ue001\ue002\ue003")
-_GIVEN_BACK: Final = str.maketrans("\ue001\ue002\ue003", "'\\$")
+_ESCAPE_TABLE: Final = str.maketrans("'\\$", "\ue001\ue002\ue003")
+_UNESCAPE_TABLE: Final = str.maketrans("\ue001\ue002\ue003", "'\\$")
 
 _HINT: Final = "check for an unclosed quote, then fix the line or comment it out with #"
 _COLON: Final = re.compile(r"(?:export[^\S\r\n]+)?[\w.-]+:\s")
@@ -64,7 +71,7 @@ _NO_COLON: Final = "write NAME=VALUE; only the Node and Ruby dotenv libraries ac
 def recognizes(file: str) -> bool:
     """``.env``, ``.env.*`` and ``*.env``; not direnv's ``.envrc``, which is a shell script."""
     last = file.replace("\\", "/").rpartition("/")[2]
-    if last.lower().endswith(_OTHERS):
+    if last.lower().endswith(_OTHER_EXTENSIONS):
         return False
     return last.lower().startswith(".env.") or last.lower().endswith(".env")
 
@@ -82,7 +89,7 @@ class _Line(NamedTuple):
     origin: ValueOrigin | None
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """All variables, in the order of their first lines; if a variable has several lines, the last one counts.
 
     Raises:
@@ -90,9 +97,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
             deleting the file afterwards would lose a secret.
     """
     document = Document(raw, file)
-    lines = by_key(_lines(document, environment), lambda line: line.variable)
-    founds = [_found(document, every) for every in lines.values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    lines = group_by_key(_lines(document, environment), lambda line: line.variable)
+    founds = [_make_found(document, every) for every in lines.values()]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -113,27 +120,27 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
     for count, (binding, begin, string) in enumerate(_bindings(document)):
         if binding.key is None:
             continue
-        bounded((binding.key,), count, document)
+        check_value_limits((binding.key,), count, document)
         if binding.value is None and not _declares(binding.key, string):
             at = begin + len(string) - len(string.lstrip())
             if binding.key.startswith("["):
-                document.refuse(
+                document.reject(
                     at,
                     "unexpected [section] header in a .env file",
                     "if this is an INI file, specify the format (format=ini)",
                 )
-            _refuse(document, at)
-        if (binding.value or "").count("${") > _MOST_VARIABLES:
-            document.refuse(begin, f"too many ${{…}} variables in one value (the limit is {_MOST_VARIABLES})")
+            _reject_line(document, at)
+        if (binding.value or "").count("${") > _MAX_VARIABLES:
+            document.reject(begin, f"too many ${{…}} variables in one value (the limit is {_MAX_VARIABLES})")
         atoms = list(parse_variables(binding.value or ""))
         asked = [atom for atom in atoms if isinstance(atom, Variable)]
         if asked:
             replaced += sum(len(known.get(atom.name) or "") for atom in asked)
-            if replaced > _MOST_REPLACED:
-                document.refuse(begin, f"expanding ${{…}} produces more than {_MOST_REPLACED:,} characters")
+            if replaced > _MAX_EXPANDED:
+                document.reject(begin, f"expanding ${{…}} produces more than {_MAX_EXPANDED:,} characters")
         value = "".join(atom.resolve(known) for atom in atoms)
         if _is_in_backticks(document.text, begin, string):
-            value = value.translate(_GIVEN_BACK)
+            value = value.translate(_UNESCAPE_TABLE)
         yield _Line(
             binding.key,
             binding.value or "",
@@ -148,7 +155,7 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
         own.add(binding.key)
 
 
-def commented_references(raw: bytes) -> list[Found]:
+def find_commented_references(raw: bytes) -> list[FoundValue]:
     """The references that `migrate` has left in comments."""
     found = []
     if SCHEME.encode() in raw:
@@ -157,11 +164,11 @@ def commented_references(raw: bytes) -> list[Found]:
             if comment is not None:
                 with suppress(CorruptError):
                     parse(comment[2])
-                    found.append(Found(comment[1], comment[2], number))
+                    found.append(FoundValue(comment[1], comment[2], number))
     return found
 
 
-def assignments(document: Document) -> Iterator[str]:
+def iter_assignments(document: Document) -> Iterator[str]:
     """The text of every assignment.
 
     Raises:
@@ -172,14 +179,14 @@ def assignments(document: Document) -> Iterator[str]:
     for binding, begin, string in _bindings(document):
         if binding.key is not None:
             if binding.value is None:
-                _refuse(document, begin)
+                _reject_line(document, begin)
             yield string.strip()
 
 
-def _refuse(document: Document, at: int) -> NoReturn:
+def _reject_line(document: Document, at: int) -> NoReturn:
     hints = {_COLON: _NO_COLON, _COMMAND: _SCRIPT}
     hint = next((hint for sign, hint in hints.items() if sign.match(document.text, at)), _HINT)
-    document.misread(document.line(at), "expected NAME=VALUE", hint)
+    document.reject_syntax(document.line(at), "expected NAME=VALUE", hint)
 
 
 def _declares(name: str, line: str) -> bool:
@@ -192,7 +199,8 @@ def _origin(outer: Sequence[str], environment: Mapping[str, str]) -> ValueOrigin
     if not outer:
         return None
     return ValueOrigin(
-        f"built from {variables(outer)}, which this file does not set", any(name in environment for name in outer)
+        f"built from {describe_variables(outer)}, which this file does not set",
+        any(name in environment for name in outer),
     )
 
 
@@ -204,7 +212,7 @@ def _bindings(document: Document) -> Iterator[tuple[Any, int, str]]:
     """
     from dotenv.parser import parse_stream
 
-    text = _in_single_quotes(document.text)
+    text = _convert_backticks(document.text)
     as_they_are = parse_stream(StringIO(text, newline=""))
     seen = parse_stream(StringIO(_LINE_BREAK.sub("\n", text))) if "\r" in text else None
     begin = 0
@@ -212,22 +220,22 @@ def _bindings(document: Document) -> Iterator[tuple[Any, int, str]]:
         binding = as_is if seen is None else next(seen)
         string = as_is.original.string
         if binding.error or as_is.error:
-            _refuse(document, begin + len(string) - len(string.lstrip()))
+            _reject_line(document, begin + len(string) - len(string.lstrip()))
         yield binding, begin, string
         begin += len(string)
 
 
 def _is_in_backticks(text: str, begin: int, string: str) -> bool:
-    """Whether `_in_single_quotes` has changed this assignment."""
+    """Whether `_convert_backticks` has changed this assignment."""
     span = _span(begin, string) if text[begin : begin + len(string)] != string else None
     return span is not None and text[span[0] : span[0] + 1] == "`"
 
 
-def _in_single_quotes(text: str) -> str:
+def _convert_backticks(text: str) -> str:
     """The text, as long as before, with values of several lines in single quotes that are in backticks."""
 
     def quoted(found: re.Match[str]) -> str:
-        inner = found[1][1:-1].translate(_REPLACED)
+        inner = found[1][1:-1].translate(_ESCAPE_TABLE)
         return f"{found[0][: found.start(1) - found.start()]}'{inner}'"
 
     return _BACKTICKS.sub(quoted, text) if "`" in text else text
@@ -248,7 +256,7 @@ def _span(begin: int, string: str) -> tuple[int, int] | None:
     return begin + at, begin + at + len(_COMMENT.sub("", rest).rstrip())
 
 
-def _found(document: Document, lines: list[_Line]) -> Found:
+def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     last = lines[-1]
     places, other_places = (
         tuple(
@@ -259,20 +267,20 @@ def _found(document: Document, lines: list[_Line]) -> Found:
         for counts in (True, False)
     )
     remarks = [*_remarks(document.text, lines)]
-    if document.is_marked and not document.text[: last.span[0] if last.span else 0].count("\n"):
+    if document.has_bom and not document.text[: last.span[0] if last.span else 0].count("\n"):
         remarks.append("Node reads the file's byte-order mark as part of this name")
     others = tuple(line.value for line in lines if line.value != last.value)
-    found = Found(last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, others=others)
+    found = FoundValue(last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, others=others)
     return found._replace(other_places=other_places)
 
 
 def _writer(text: str, end: int) -> Callable[[str], bytes]:
     # without the space, `KEY=# comment` would be a value that begins with #
     glue = " " if text.startswith("#", end) else ""
-    return lambda value: (_written(value) + glue).encode()
+    return lambda value: (_quote_value(value) + glue).encode()
 
 
-def _written(value: str) -> str:
+def _quote_value(value: str) -> str:
     """The value in a form that every dialect reads alike, or else in one that python-dotenv reads.
 
     Raises:
@@ -284,12 +292,12 @@ def _written(value: str) -> str:
         return f"'{value}'"
     escaped = value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n").replace("\r", "\\r")
     written = f'"{escaped}"'
-    if _reads(written) != value:
-        raise cannot_hold("a .env file", "containing ${…}")
+    if _parse_written(written) != value:
+        raise make_unwritable_error("a .env file", "containing ${…}")
     return written
 
 
-def _reads(written: str) -> str | None:
+def _parse_written(written: str) -> str | None:
     """The value that python-dotenv reads if this is written; the quote on the next line would close an unclosed one."""
     try:
         return _values(Document(f"X={written}\nY='\"'\n".encode(), ".env"), {}).get("X")
@@ -303,11 +311,11 @@ def _reads(written: str) -> str | None:
 def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     last = lines[-1]
     alike = all(line.value == last.value for line in lines)
-    yield from repeated((line.line for line in lines), "the last one is used", alike=alike)
+    yield from describe_duplicates((line.line for line in lines), "the last one is used", alike=alike)
     if last.unresolved:
-        yield f"no value for {variables(last.unresolved)}, so an empty string is used"
+        yield f"no value for {describe_variables(last.unresolved)}, so an empty string is used"
     if last.inner:
-        yield f"the value contains {variables(last.inner)} from this file and changes with it"
+        yield f"the value contains {describe_variables(last.inner)} from this file and changes with it"
     if last.span is not None:
         begin, end = last.span
         if text[begin : begin + 1] == "`" and _LINE_BREAK.search(text, begin, end):
@@ -316,13 +324,13 @@ def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
                 "read this value"
             )
             return
-        yield from _dialects(text[begin:end])
-        yield from _white_space(text, begin, end)
+        yield from _describe_dialects(text[begin:end])
+        yield from _describe_whitespace(text, begin, end)
         if begin == end and text.startswith("#", end):
             yield "docker compose reads the trailing comment as the value"
 
 
-def _white_space(text: str, begin: int, end: int) -> Iterator[str]:
+def _describe_whitespace(text: str, begin: int, end: int) -> Iterator[str]:
     """Remarks on white space in and around the value from ``begin`` to ``end`` that other tools read differently."""
     before = text[text.rfind("\n", 0, begin) + 1 : begin]
     line_end = text.find("\n", end)
@@ -339,7 +347,7 @@ def _white_space(text: str, begin: int, end: int) -> Iterator[str]:
         yield "Node, Bun and docker compose handle the carriage return in this value differently"
 
 
-def _dialects(written: str) -> Iterator[str]:
+def _describe_dialects(written: str) -> Iterator[str]:
     """Remarks on parts of this written value that other tools read differently."""
     mark = written[:1] if written[:1] in ("'", '"') else ""
     if "${" in written:

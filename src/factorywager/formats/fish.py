@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import MOST_VALUES, Document, by_key, repeated, verified
-from .found import Found, ValueOrigin
+from .document import MAX_VALUES, Document, describe_duplicates, group_by_key, verify_places
+from .found import FoundValue, ValueOrigin
 
 name = "fish"
 
@@ -40,16 +40,16 @@ def recognizes(file: str) -> bool:
     return file.lower().endswith(".fish")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """All variables; of several assignments, the last one counts.
 
     Raises:
         CorruptError: the file is not UTF-8 text, or a quote is not closed.
     """
     document = Document(raw, file)
-    assignments = by_key(_find_assignments(document), lambda each: each.variable)
+    assignments = group_by_key(_find_assignments(document), lambda each: each.variable)
     founds = [_make_found(document, every) for every in assignments.values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -57,16 +57,16 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {each.variable: each.value for each in _find_assignments(Document(raw, file))}
 
 
-def _make_found(document: Document, every: list[_Assignment]) -> Found:
+def _make_found(document: Document, every: list[_Assignment]) -> FoundValue:
     last = every[-1]
     same = [each for each in every if each.value == last.value]
     lines = (document.line(each.begin) for each in every)
-    return Found(
+    return FoundValue(
         last.variable,
         last.value,
         document.line(last.begin),
         tuple(document.place(each.begin, each.end, _write_value) for each in same if last.is_literal),
-        repeated(lines, "the last assignment that runs is used", alike=len(same) == len(every)),
+        describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(every)),
         origin=None if last.is_literal else _EXPANDED,
         others=tuple(each.value for each in every if each.value != last.value),
     )
@@ -77,11 +77,11 @@ def _write_value(text: str) -> bytes:
 
 
 def _find_assignments(document: Document) -> Iterator[_Assignment]:
-    document.need_lines()
+    document.reject_cr_line_endings()
     text = document.text
     for count, words in enumerate(_split_commands(document)):
-        if count > MOST_VALUES:
-            document.refuse(0, f"too many values (the limit is {MOST_VALUES:,})")
+        if count > MAX_VALUES:
+            document.reject(0, f"too many values (the limit is {MAX_VALUES:,})")
         first = next((at for at, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
         command, *rest = words[first:]
         if command[0] == "export":
@@ -100,7 +100,7 @@ def _split_commands(document: Document) -> Iterator[list[re.Match[str]]]:
     while at < len(document.text):
         token = _TOKEN.match(document.text, at)
         if token is None:
-            document.refuse(at, "unclosed quote or incomplete escape", "check the script with `fish --no-execute FILE`")
+            document.reject(at, "unclosed quote or incomplete escape", "check the script with `fish --no-execute FILE`")
         if token["word"]:
             words.append(token)
         elif token["end"] and words:

@@ -36,7 +36,7 @@ class ValueOrigin(NamedTuple):
     outside: bool
 
 
-class Owner(NamedTuple):
+class ValueOwner(NamedTuple):
     """The service and the name under which a file's own tool knows a value; it will ask for them again.
 
     .. versionadded:: 1.4
@@ -46,7 +46,7 @@ class Owner(NamedTuple):
     name: str
 
 
-class Found(NamedTuple):
+class FoundValue(NamedTuple):
     """A value that was read from a file.
 
     Attributes:
@@ -77,7 +77,7 @@ class Found(NamedTuple):
     beside: str | None = None
     origin: ValueOrigin | None = None
     others: tuple[str, ...] = ()
-    owner: Owner | None = None
+    owner: ValueOwner | None = None
     title: str | None = None
     other_places: tuple[Slot, ...] = ()
     short_title: str | None = None
@@ -98,7 +98,7 @@ class Format(Protocol):
         """Whether a file with this path most likely has this format."""
         ...
 
-    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """All values of a file, in the file's order.
 
         Args:
@@ -119,7 +119,7 @@ class Format(Protocol):
         ...
 
 
-def rewritten(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
+def rewrite_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> bytes:
     """The file with other values in these places (``""`` blanks one) and every other byte unchanged.
 
     Raises:
@@ -134,7 +134,7 @@ def rewritten(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
     return b"".join([*parts, raw[at:]])
 
 
-def ends_with(file: str, *paths: str) -> bool:
+def path_ends_with(file: str, *paths: str) -> bool:
     """Whether a path ends in one of these, as whole names, with slashes or backslashes, in either case."""
     slashed = "/" + file.replace("\\", "/").lower()
     return any(slashed.endswith("/" + path.lower()) for path in paths)

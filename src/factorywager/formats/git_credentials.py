@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote_to_bytes
 
-from .document import Document, by_key, repeated, verified
-from .found import Found, ends_with
+from .document import Document, describe_duplicates, group_by_key, verify_places
+from .found import FoundValue, path_ends_with
 from .names import may_be_secret
 
 name = "git-credentials"
@@ -23,7 +23,7 @@ _URL: Final = re.compile(r"(?P<scheme>[^:/\s]+)://(?P<user>[^/?#:@]*):(?P<passwo
 
 def recognizes(file: str) -> bool:
     """The paths of credential-store."""
-    return ends_with(file, ".git-credentials", "git/credentials")
+    return path_ends_with(file, ".git-credentials", "git/credentials")
 
 
 # fillers in the place of the password, where the token is the user (documented by GitHub and Bitbucket)
@@ -39,7 +39,7 @@ class _Line(NamedTuple):
     end: int
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every password, as ``https://user@host``; if an account has several lines, git uses the first one.
 
     A token that stands in the user's place is a value too: ``https://host user``.
@@ -48,9 +48,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
         CorruptError: a line is not a URL with a password; git ignores such a line.
     """
     document = Document(raw, file)
-    lines = by_key(_lines(document), lambda line: line.key)
-    founds = [_found(document, every) for every in lines.values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    lines = group_by_key(_lines(document), lambda line: line.key)
+    founds = [_make_found(document, every) for every in lines.values()]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -58,14 +58,16 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return _values(Document(raw, file))
 
 
-def _found(document: Document, lines: list[_Line]) -> Found:
+def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     first = lines[0]
     places = tuple(document.place(line.begin, line.end, _write) for line in lines if line.password == first.password)
-    remarks = repeated(
+    remarks = describe_duplicates(
         (document.line(line.begin) for line in lines), "the first one is used", alike=len(places) == len(lines)
     )
     others = tuple(line.password for line in lines if line.password != first.password)
-    return Found(first.key, first.password, document.line(first.begin), places, remarks, secret=True, others=others)
+    return FoundValue(
+        first.key, first.password, document.line(first.begin), places, remarks, secret=True, others=others
+    )
 
 
 def _values(document: Document) -> dict[str, str]:
@@ -76,22 +78,22 @@ def _values(document: Document) -> dict[str, str]:
 
 
 def _lines(document: Document) -> Iterator[_Line]:
-    document.need_lines()
+    document.reject_cr_line_endings()
     tokens = Counter[str]()
     for line in _LINE.finditer(document.text):
         if not line[0].strip() or line[0].startswith("#"):
             continue
         url = _URL.fullmatch(line[0])
         if url is None:
-            document.refuse(line.start(), "expected a URL with a user name and password", _IGNORED)
+            document.reject(line.start(), "expected a URL with a user name and password", _IGNORED)
         if line[0] != line[0].rstrip():
             how = "with: sed -i 's/[[:space:]]*$//' FILE" if sys.platform == "linux" else "in an editor"
             hint = f"remove the trailing whitespace, for example {how}"
-            document.refuse(line.start(), "trailing whitespace, which git reads as part of the host name", hint)
+            document.reject(line.start(), "trailing whitespace, which git reads as part of the host name", hint)
         try:
             user, password, place = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))
         except UnicodeDecodeError:
-            document.refuse(line.start(), "invalid UTF-8")
+            document.reject(line.start(), "invalid UTF-8")
         begin, end = (line.start() + at for at in url.span("password"))
         if user and (password in _FILLERS or may_be_secret(user)):
             first, last = (line.start() + at for at in url.span("user"))

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from . import rawconfig
-from .found import Found
+from .found import FoundValue
 
 name = "ini"
 
@@ -21,7 +21,7 @@ def recognizes(file: str) -> bool:
     return file.lower().endswith((".ini", ".cfg"))
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """See `rawconfig.read`."""
     founds = rawconfig.read(raw, file, environment)
     return [found._replace(remarks=(*found.remarks, *_remarks(raw, found))) for found in founds]
@@ -32,7 +32,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return rawconfig.read_values(raw, file, environment)
 
 
-def _remarks(raw: bytes, found: Found) -> Iterator[str]:
+def _remarks(raw: bytes, found: FoundValue) -> Iterator[str]:
     if _DISPUTED.search(found.value):
         yield "git, MySQL and PHP handle quotes, backslashes, # and ; in a value differently"
     if "\n" in found.value:

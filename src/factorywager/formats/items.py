@@ -9,18 +9,18 @@ from typing import Final
 
 from ..errors import CorruptError
 from ..model.ref import entry_name
-from .columns import folded, strip_decoration
-from .document import Path, joined
-from .found import Found, ValueOrigin
+from .columns import fold_name, strip_decoration
+from .document import KeyPath, join_key_path
+from .found import FoundValue, ValueOrigin
 from .names import may_be_secret
-from .nested import named
+from .nested import make_unique_paths
 from .one_time import OneTimeCodes
 
-LONGEST_ATTACHMENT: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
+MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
 MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", outside=True)
 
 _LARGE: Final = ValueOrigin(
-    f"an attachment larger than {LONGEST_ATTACHMENT >> 10} KiB; save it from your password manager", outside=True
+    f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", outside=True
 )
 _BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", outside=True)
 _UNREAD: Final = "(attachment)"  # in the place of its content, because empty values are not reported
@@ -37,7 +37,7 @@ _ITEM: Final = re.compile(r'(("(?:[^"\\]|\\.)*"|[^.\[]+)(?:\[[0-9]+\])?)')  # wi
 
 def fold_label(label: str | int) -> str:
     """The name of a field or column, for comparison: ``cardnumber`` for ``Card Number``."""
-    return folded(strip_decoration(str(label)))
+    return fold_name(strip_decoration(str(label)))
 
 
 def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
@@ -50,25 +50,27 @@ def find_account(fields: Mapping[str, str]) -> str:
     return next(filter(None, map(fields.get, _ACCOUNTS)), "")
 
 
-def title_accounts(founds: list[Found], accounts: Mapping[Path, str], prefix: str = "") -> list[Found]:
+def title_accounts(founds: list[FoundValue], accounts: Mapping[KeyPath, str], prefix: str = "") -> list[FoundValue]:
     """Tell items of the same name apart by their accounts: ``Gmail.alice.password`` for ``Gmail[0].password``.
 
     Names that differ only in case count as the same, because their entries would.  Keys do not change.
 
     Args:
         founds: their titles, or else their keys, begin with the prefix and the path of their item.
-        accounts: the user name of each item, by the path that `named` gave it.
+        accounts: the user name of each item, by the path that `make_unique_paths` gave it.
     """
     counts = Counter(entry_name(str(item[0])) for item in accounts)
     paths = {
-        joined(item): joined((item[0], account) if _is_printable(account) else item[:1])
+        join_key_path(item): join_key_path((item[0], account) if _is_printable(account) else item[:1])
         for item, account in accounts.items()
         if isinstance(item[0], str) and counts[entry_name(item[0])] > 1
     }
-    numbers = named(map(entry_name, paths.values()))
-    titles = {item: path + joined(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)}
+    numbers = make_unique_paths(map(entry_name, paths.values()))
+    titles = {
+        item: path + join_key_path(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)
+    }
 
-    def retitle(found: Found) -> Found:
+    def retitle(found: FoundValue) -> FoundValue:
         short = found.title or found.key
         match = _ITEM.match(short, len(prefix))
         item = next((each for each in match.groups() if each in titles), "") if match else ""
@@ -82,22 +84,22 @@ def _is_printable(account: str) -> bool:
     return 0 < len(account) <= 100 and account.isprintable() and "://" not in account and not may_be_secret(account)
 
 
-def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None = None) -> Found:
+def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None = None) -> FoundValue:
     """An attached file: a secret if it is a short text, and else a value that is skipped and reported.
 
     Args:
         content: ``None`` if the export does not have it.
         origin: the reason why its whole item is skipped.
     """
-    if content is None or len(content) > LONGEST_ATTACHMENT:
-        return Found(key, _UNREAD, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE))
+    if content is None or len(content) > MAX_ATTACHMENT_SIZE:
+        return FoundValue(key, _UNREAD, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE))
     text = content.decode(errors="replace")
     if "\0" in text or text.encode() != content:
-        return Found(key, _UNREAD, origin=origin or _BINARY)
-    return Found(key, text, secret=True, origin=origin)
+        return FoundValue(key, _UNREAD, origin=origin or _BINARY)
+    return FoundValue(key, text, secret=True, origin=origin)
 
 
-def mark_seed(found: Found) -> Found:
+def mark_seed(found: FoundValue) -> FoundValue:
     """The value of an item's TOTP field as a secret, with a remark if `fw otp` cannot use it."""
     try:
         if found.value and not found.value.startswith("fw://"):
@@ -107,6 +109,6 @@ def mark_seed(found: Found) -> Found:
     return found._replace(secret=True)
 
 
-def flag_unusable(found: Found, error: CorruptError) -> Found:
+def flag_unusable(found: FoundValue, error: CorruptError) -> FoundValue:
     """A seed that is stored as it is written, with the reason why it gives no codes."""
     return found._replace(secret=True, remarks=(*found.remarks, f"`fw otp` cannot use this seed: {error.message}"))

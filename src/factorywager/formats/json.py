@@ -10,12 +10,29 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from . import manifests, terraform_state
-from .document import Document, Path, by_key, is_long, joined, quoted, repeated, verified
-from .found import Found
+from .document import (
+    Document,
+    KeyPath,
+    describe_duplicates,
+    group_by_key,
+    is_long,
+    join_key_path,
+    quote_json,
+    verify_places,
+)
+from .found import FoundValue
 from .items import title_accounts
 from .json_items import find_items
-from .json_text import parsed
-from .nested import UNKNOWN, assigning, assignment, described, flattened, is_element, switched
+from .json_text import parse_json
+from .nested import (
+    UNKNOWN,
+    find_field_labels,
+    find_true_paths,
+    flatten_values,
+    is_element,
+    make_assignment_writer,
+    split_assignment,
+)
 
 name = "json"
 
@@ -27,29 +44,29 @@ def recognizes(file: str) -> bool:
     return file.lower().endswith(".json")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text and number of the file; if members share a name, the last one counts, as in `json`.
 
     Raises:
         CorruptError: the file is not JSON, or nested deeper or larger than any file of credentials.
     """
     document = Document(raw, file)
-    founds = terraform_state.read(document, manifests.read(leaves(document)))
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = terraform_state.read(document, manifests.read(read_leaves(document)))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return manifests.read_values(scalars(Document(raw, file)))
+    return manifests.read_values(read_scalars(Document(raw, file)))
 
 
-def leaves(document: Document) -> list[Found]:
+def read_leaves(document: Document) -> list[FoundValue]:
     """The same, before the places are proved; for formats that are JSON of a certain shape."""
-    root, plain = parsed(document)
-    values = flattened(root, document)
-    spans = by_key(_leaves(plain), lambda leaf: joined(leaf.path))
+    root, plain = parse_json(document)
+    values = flatten_values(root, document)
+    spans = group_by_key(_leaves(plain), lambda leaf: join_key_path(leaf.path))
     texts = {every[-1].path: values.get(key, "") for key, every in spans.items()}
-    fields = described(texts, switched(root))
+    fields = find_field_labels(texts, find_true_paths(root))
     items = find_items(texts, fields)
     founds = []
     for key, every in spans.items():
@@ -57,7 +74,7 @@ def leaves(document: Document) -> list[Found]:
             continue
         last = every[-1]
         places = tuple(
-            document.place(leaf.begin, leaf.end, assigning(last.name, _write))
+            document.place(leaf.begin, leaf.end, make_assignment_writer(last.name, _write))
             for leaf in every
             if document.text[leaf.begin : leaf.end] == document.text[last.begin : last.end]
         )
@@ -66,7 +83,7 @@ def leaves(document: Document) -> list[Found]:
         others = tuple(text for leaf in every[:-1] if (text := _text(document, leaf)) != values[key])
         remarks = tuple(_remarks(document, every))
         secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
-        founds.append(Found(key, values[key], line, places, remarks, secret, beside, others=others, title=title))
+        founds.append(FoundValue(key, values[key], line, places, remarks, secret, beside, others=others, title=title))
     return title_accounts(founds, items.accounts)
 
 
@@ -80,26 +97,28 @@ def _text(document: Document, leaf: _Leaf) -> str:
 def _remarks(document: Document, every: list[_Leaf]) -> Iterator[str]:
     last = every[-1]
     texts = {document.text[leaf.begin : leaf.end] for leaf in every}
-    yield from repeated((document.line(leaf.begin) for leaf in every), "the last one is used", alike=len(texts) == 1)
+    yield from describe_duplicates(
+        (document.line(leaf.begin) for leaf in every), "the last one is used", alike=len(texts) == 1
+    )
     if document.text[last.begin] != '"':
         yield "the value is a number, but a replacement will be written as a string"
 
 
 def _write(text: str) -> bytes:
-    return quoted(text).encode()
+    return quote_json(text).encode()
 
 
-def scalars(document: Document) -> dict[str, str]:
+def read_scalars(document: Document) -> dict[str, str]:
     """Every text and number of the document, by its path, as `json` reads it; numbers as the file has them.
 
     Raises:
         CorruptError: see `read`.
     """
-    return flattened(parsed(document)[0], document)
+    return flatten_values(parse_json(document)[0], document)
 
 
 class _Leaf(NamedTuple):
-    path: Path
+    path: KeyPath
     begin: int
     end: int
     name: str | None  # of `"NAME=value"` in a list
@@ -134,5 +153,5 @@ def _leaves(text: str) -> Iterator[_Leaf]:
             path[-1] = json.loads(what)
         elif what not in ("true", "false", "null") and not is_long(path):
             is_candidate = what.startswith('"') and is_element(path)
-            pair = assignment(tuple(path), json.loads(what)) if is_candidate else None
+            pair = split_assignment(tuple(path), json.loads(what)) if is_candidate else None
             yield _Leaf(tuple(path), *token.span(), None if pair is None else pair[0])

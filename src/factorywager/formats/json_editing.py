@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from .json_text import without_comments
+from .json_text import blank_comments
 
 _TOKEN: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
 _INDENT: Final = re.compile(r"[ \t]*")
@@ -123,7 +123,7 @@ def edit_values(text: str, edits: Mapping[tuple[str | int, ...], Callable[[str],
 
 def _blank_comments(text: str) -> str:
     """Plain JSON in which every value has the same position."""
-    return without_comments(f" {text[1:]}" if text.startswith("\ufeff") else text)
+    return blank_comments(f" {text[1:]}" if text.startswith("\ufeff") else text)
 
 
 def _find_comma(text: str, begin: int, end: int) -> int | None:

@@ -7,17 +7,17 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from .columns import is_password
-from .document import Path, joined
+from .document import KeyPath, join_key_path
 from .items import NOTES, find_account, fold_label, list_secret_labels
 from .names import may_be_secret
-from .nested import UNKNOWN, NestedField, named
+from .nested import UNKNOWN, NestedField, make_unique_paths
 
 _TITLES: Final = ("title", "name")
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
-_LONGEST: Final = 200  # characters; a longer text is no title
+_MAX_TITLE_LENGTH: Final = 200  # characters; a longer text is no title
 
 
-class Items(NamedTuple):
+class ExportItems(NamedTuple):
     """The result of `find_items`.
 
     Attributes:
@@ -26,12 +26,12 @@ class Items(NamedTuple):
         accounts: see `items.title_accounts`.
     """
 
-    titles: Mapping[Path, str]
-    secrets: frozenset[Path]
-    accounts: Mapping[Path, str]
+    titles: Mapping[KeyPath, str]
+    secrets: frozenset[KeyPath]
+    accounts: Mapping[KeyPath, str]
 
 
-def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -> Items:
+def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedField]) -> ExportItems:
     """Name each secret in a list by the title of its item, else by its site.
 
     A key such as ``items[3].fields[1].value`` does not show whose password it is.  A value counts if the file marks it
@@ -39,7 +39,7 @@ def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -
 
     Args:
         values: every text and number of a document.
-        fields: the fields beside them; see `nested.described`.
+        fields: the fields beside them; see `nested.find_field_labels`.
     """
     # the nearest element of a marked value is its field, and the item is around that
     owners = {path: _find_item(_find_item(path[:-1])[:-1]) for path in values if fields.get(path, UNKNOWN).secret}
@@ -47,14 +47,14 @@ def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -
         path: _find_item(path[:-1]) for path in values if path and path not in owners and is_password(str(path[-1]))
     }
     if not (owners or passwords or any(map(_is_proton_pass, values))):
-        return Items({}, frozenset(), {})
-    called: dict[Path, str] = {}
-    sites: dict[Path, str] = {}
-    members: dict[Path, dict[Path, str]] = {}  # the labels of each item's values
+        return ExportItems({}, frozenset(), {})
+    called: dict[KeyPath, str] = {}
+    sites: dict[KeyPath, str] = {}
+    members: dict[KeyPath, dict[KeyPath, str]] = {}  # the labels of each item's values
     for path, text in values.items():
         item = _find_item(path[:-1])
         members.setdefault(item, {})[path] = fold_label(path[-1]) if path else ""
-        if path and path[-1] in _TITLES and text and len(text) <= _LONGEST:
+        if path and path[-1] in _TITLES and text and len(text) <= _MAX_TITLE_LENGTH:
             called.setdefault(item, text)
         elif "://" in text and (site := _SITE.match(text)) is not None:
             sites.setdefault(item, site["host"])
@@ -76,11 +76,11 @@ def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -
     ordered = (owners[path] for path in values if path in owners)
     names = {item: called.get(item) or sites.get(item) or "" for item in ordered}
     names = {item: name for item, name in names.items() if name and not may_be_secret(name)}
-    numbered = dict(zip(names, named(names.values()), strict=True))
+    numbered = dict(zip(names, make_unique_paths(names.values()), strict=True))
     labels = {path: fields.get(path, UNKNOWN).name or str(path[-1]) for path, item in owners.items() if item in names}
     # `az keyvault secret show` has the name of the secret beside its value, and no other title
     titles = {
-        path: joined(numbered[item] if labels[path] == called.get(item) else (*numbered[item], labels[path]))
+        path: join_key_path(numbered[item] if labels[path] == called.get(item) else (*numbered[item], labels[path]))
         for path, item in owners.items()
         if item in names
     }
@@ -88,15 +88,15 @@ def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -
         numbered[item]: find_account({label: values[path] for path, label in members.get(item, {}).items()})
         for item in names
     }
-    return Items(titles, frozenset(secrets), accounts)
+    return ExportItems(titles, frozenset(secrets), accounts)
 
 
-def _is_proton_pass(path: Path) -> bool:
+def _is_proton_pass(path: KeyPath) -> bool:
     """Whether this is ``vaults.ID.items[N]``, or lies below it."""
     return len(path) > 3 and (path[0], path[2]) == ("vaults", "items") and isinstance(path[3], int)
 
 
-def _find_item(path: Path) -> Path:
+def _find_item(path: KeyPath) -> KeyPath:
     """The element of a list that holds this, or the document."""
     end = next((end for end in range(len(path), 0, -1) if isinstance(path[end - 1], int)), 0)
     return path[:end]

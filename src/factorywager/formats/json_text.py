@@ -14,7 +14,7 @@ from ..errors import CorruptError
 from .document import Document
 
 _COMMENT: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
-_LAST_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
+_TRAILING_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
 _PLAIN: Final = re.compile(r'(?:[^"/,]++|"(?:[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+')  # has neither; a tenth of the time
 _NO_BREAK: Final = re.compile(r"[^\r\n]")
 
@@ -35,7 +35,7 @@ _CAUSES: Final = {
 }
 
 
-def parsed(document: Document) -> tuple[Any, str]:
+def parse_json(document: Document) -> tuple[Any, str]:
     """The content of a document, with numbers as they are written; and its text with spaces in the place of comments.
 
     Raises:
@@ -48,7 +48,7 @@ def parsed(document: Document) -> tuple[Any, str]:
         try:
             return _loads(text), text
         except json.JSONDecodeError as error:
-            plain = without_comments(text)
+            plain = blank_comments(text)
             if plain != text:
                 return _loads(plain), plain
             raise error from None
@@ -56,17 +56,17 @@ def parsed(document: Document) -> tuple[Any, str]:
         cause, hint = _CAUSES.get(error.msg.removesuffix(": "), ("", _HINT))
         if not text[error.pos :].strip():
             cause, hint = "unexpected end of file", "add the missing closing brackets"
-        document.misread(document.line(error.pos), "invalid JSON" + (f": {cause}" if cause else ""), hint)
+        document.reject_syntax(document.line(error.pos), "invalid JSON" + (f": {cause}" if cause else ""), hint)
     except RecursionError:
         raise CorruptError(f"{document.file}: values are nested too deeply") from None
 
 
-def without_comments(text: str) -> str:
+def blank_comments(text: str) -> str:
     """The text with spaces in the place of comments and last commas: every other character stays where it is."""
     if _PLAIN.fullmatch(text):
         return text
     plain = _COMMENT.sub(lambda found: found[0] if found[0][0] == '"' else _NO_BREAK.sub(" ", found[0]), text)
-    return _LAST_COMMA.sub(lambda found: found[0] if found[0][0] == '"' else " ", plain)
+    return _TRAILING_COMMA.sub(lambda found: found[0] if found[0][0] == '"' else " ", plain)
 
 
 def _loads(text: str) -> Any:

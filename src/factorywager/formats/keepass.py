@@ -14,25 +14,25 @@ from io import BytesIO
 from typing import Any, Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError, TooLongError
-from .document import Path, joined, needed
-from .found import Found, ValueOrigin
+from .document import KeyPath, import_optional, join_key_path
+from .found import FoundValue, ValueOrigin
 from .items import read_attachment, title_accounts
-from .keepass_placeholders import EntryFields, Placeholders, UnresolvedError
+from .keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
 from .keepass_seeds import SETTINGS, convert_seed, is_seed
-from .names import concealed
-from .nested import named
+from .names import redact_keys
+from .nested import make_unique_paths
 
 name = "keepass"
 
-_MOST_MEMORY: Final = 1 << 30  # bytes for Argon2; KeePassXC proposes 64 MiB
-_MOST_FILLED: Final = 32 << 30  # bytes that Argon2 fills in all its passes; in a second it fills some GiB
-_LEAST_MEMORY: Final = 8 << 10  # bytes; the least that Argon2 uses (RFC 9106: 8 KiB per lane)
-_MOST_ROUNDS: Final = 50_000_000  # of AES; a second is some millions
+_MAX_MEMORY: Final = 1 << 30  # bytes for Argon2; KeePassXC proposes 64 MiB
+_MAX_TOTAL_MEMORY: Final = 32 << 30  # bytes that Argon2 fills in all its passes; in a second it fills some GiB
+_MIN_MEMORY: Final = 8 << 10  # bytes; the least that Argon2 uses (RFC 9106: 8 KiB per lane)
+_MAX_ROUNDS: Final = 50_000_000  # of AES; a second is some millions
 _SIGNATURE: Final = b"\x03\xd9\xa2\x9a\x67\xfb\x4b\xb5"  # 0x9AA2D903 0xB54BFB67, little-endian (KDBX's specification)
 
 _RECYCLED: Final = ValueOrigin("in the recycle bin", outside=True)
 _OLD: Final = ValueOrigin("a previous version", outside=True)
-_OF_GROUP: Final = ValueOrigin("the notes of a group", outside=True)
+_GROUP_NOTES: Final = ValueOrigin("the notes of a group", outside=True)
 _EMPTY: Final = ValueOrigin("refers to an empty KeePass field", outside=True)
 _RESOLVED: Final = "KeePass references and placeholders are replaced by their current values"
 _FORMER: Final = "former"
@@ -55,7 +55,7 @@ def is_database(raw: bytes) -> bool:
     return raw.startswith(_SIGNATURE)
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Raise an `AuthenticationError`: a database needs its password; see `unlock`."""
     if not is_database(raw):
         raise CorruptError(f"{file}: not a KeePass database")
@@ -74,7 +74,7 @@ def unlock(
     key_file: bytes | None = None,
     *,
     expect: Callable[[int], None] = lambda size: None,
-) -> list[Found]:
+) -> list[FoundValue]:
     """Every field of every entry, as ``group.title.Password``, and its attachments.
 
     Entries in the recycle bin are found too, and stay; so do values that only earlier versions of an entry have.
@@ -92,18 +92,18 @@ def unlock(
     """
     if not is_database(raw):
         raise CorruptError(f"{file}: not a KeePass database")
-    pykeepass = needed("pykeepass", "pykeepass", "keepass")
+    pykeepass = import_optional("pykeepass", "pykeepass", "keepass")
     from pykeepass.exceptions import CredentialsError
 
     try:
         # With any key, pykeepass reads only the header; without one it would derive the key before this could refuse.
         expect(_check_work(pykeepass.PyKeePass(BytesIO(raw), transformed_key=bytes(32), decrypt=False), file))
         key = None if key_file is None else BytesIO(key_file)
-        with _listening() as errors:
+        with _capture_logged_errors() as errors:
             database = pykeepass.PyKeePass(BytesIO(raw), password=password, keyfile=key)
         if errors:
             raise CorruptError(f"{file}: a protected value in this KeePass database is corrupt")
-        return concealed(list(_founds(database)))
+        return redact_keys(list(_read_database(database)))
     except CredentialsError:
         raise AuthenticationError(
             f"{file}: wrong password", hint="check the password; databases that also need a key file are not supported"
@@ -117,7 +117,7 @@ def unlock(
 
 
 @contextmanager
-def _listening() -> Iterator[list[str]]:
+def _capture_logged_errors() -> Iterator[list[str]]:
     """The errors that pykeepass logs.  Only there it reports a value that it cannot decrypt.
 
     They are taken where they are logged: a program's ``logging.config.dictConfig`` disables the loggers that exist.
@@ -157,27 +157,27 @@ def _check_work(database: Any, file: str) -> int:
         passes, memory, rounds = work.get("I", 1), work.get("M", 0), work.get("R", 1)
     else:
         passes, memory, rounds = 1, 0, header.transform_rounds.data
-    filled = passes * max(memory, _LEAST_MEMORY)
-    if memory > _MOST_MEMORY or filled > _MOST_FILLED or rounds > _MOST_ROUNDS:
+    filled = passes * max(memory, _MIN_MEMORY)
+    if memory > _MAX_MEMORY or filled > _MAX_TOTAL_MEMORY or rounds > _MAX_ROUNDS:
         raise TooLongError(
             f"{file}: the key derivation settings of this KeePass database require too much time or memory"
         )
     return memory
 
 
-def _founds(database: Any) -> Iterator[Found]:
+def _read_database(database: Any) -> Iterator[FoundValue]:
     bin_ = database.recyclebin_group
     kept, recycled = list[Any](), list[Any]()
     for entry in database.entries:
         (recycled if bin_ is not None and _is_within(entry, bin_) else kept).append(entry)
     groups = list(database.tree.iterfind("Root//Group"))
     fields = {element: _read_fields(element) for group in groups for element in group.iterfind("Entry")}
-    content = _Content(fields, Placeholders(list(fields.values())), database.binaries)
-    yield from _of(kept, None, content)
-    yield from _of(recycled, _RECYCLED, content)
-    for path, group in zip(named(group.findtext("Name") or "" for group in groups), groups, strict=True):
+    content = _Content(fields, KeePassPlaceholders(list(fields.values())), database.binaries)
+    yield from _read_titled_entries(kept, None, content)
+    yield from _read_titled_entries(recycled, _RECYCLED, content)
+    for path, group in zip(make_unique_paths(group.findtext("Name") or "" for group in groups), groups, strict=True):
         if notes := group.findtext("Notes"):
-            yield Found(joined(("groups", *path, "Notes")), notes, origin=_OF_GROUP)
+            yield FoundValue(join_key_path(("groups", *path, "Notes")), notes, origin=_GROUP_NOTES)
 
 
 class _Content(NamedTuple):
@@ -189,18 +189,20 @@ class _Content(NamedTuple):
     """
 
     entries: Mapping[Any, EntryFields]
-    placeholders: Placeholders
+    placeholders: KeePassPlaceholders
     binaries: Sequence[bytes]
 
 
-def _of(entries: Sequence[Any], origin: ValueOrigin | None, content: _Content) -> list[Found]:
-    paths = named(".".join([*(part or "" for part in entry.path[:-1]), entry.title or ""]) for entry in entries)
+def _read_titled_entries(entries: Sequence[Any], origin: ValueOrigin | None, content: _Content) -> list[FoundValue]:
+    paths = make_unique_paths(
+        ".".join([*(part or "" for part in entry.path[:-1]), entry.title or ""]) for entry in entries
+    )
     items = dict(zip(paths, entries, strict=True))
     accounts = {path: content.entries[entry._element].fields.get("UserName", "") for path, entry in items.items()}
     return title_accounts(list(_read_entries(items, origin, content)), accounts)
 
 
-def _read_entries(items: Mapping[Path, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[Found]:
+def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[FoundValue]:
     for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
         own = content.entries[element]
@@ -209,23 +211,27 @@ def _read_entries(items: Mapping[Path, Any], origin: ValueOrigin | None, content
             if value and label != "Title":
                 is_secret = _is_secret(label) or (label in protected and label not in _STANDARD)
                 secret = False if label in SETTINGS else is_secret or None
-                found = Found(joined((*path, label)), value, secret=secret, origin=origin)
+                found = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
                 yield found if origin else _resolve(found, label, own, content.placeholders)
         attached = element.findall("Binary")
-        for file, each in zip(named(each.findtext("Key") or "" for each in attached), attached, strict=True):
+        for file, each in zip(
+            make_unique_paths(each.findtext("Key") or "" for each in attached), attached, strict=True
+        ):
             number = each.xpath("string(Value/@Ref)")
             data = content.binaries[int(number)] if number.isdecimal() and int(number) < len(content.binaries) else None
-            yield read_attachment(joined((*path, "attachments", *file)), data, origin)
+            yield read_attachment(join_key_path((*path, "attachments", *file)), data, origin)
         known = set(own.fields.values())
         for at, earlier in enumerate(element.iterfind("History/Entry")):
             for label, value in _read_fields(earlier).fields.items():
                 if value and label != "Title" and value not in known:
                     known.add(value)
                     secret = _is_secret(label) or None
-                    yield Found(joined((*path, _FORMER, at, label)), value, secret=secret, origin=origin or _OLD)
+                    yield FoundValue(
+                        join_key_path((*path, _FORMER, at, label)), value, secret=secret, origin=origin or _OLD
+                    )
 
 
-def _resolve(found: Found, label: str, entry: EntryFields, placeholders: Placeholders) -> Found:
+def _resolve(found: FoundValue, label: str, entry: EntryFields, placeholders: KeePassPlaceholders) -> FoundValue:
     """A field as KeePassXC shows it, and a seed with its settings."""
     try:
         resolved = found._replace(value=placeholders.resolve_field(entry, label))

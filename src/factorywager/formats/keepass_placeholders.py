@@ -1,4 +1,4 @@
-"""`Placeholders`: resolves ``{REF:P@I:…}``, ``{USERNAME}`` and the like in KeePass entries, as KeePassXC does.
+"""`KeePassPlaceholders`: resolves ``{REF:P@I:…}``, ``{USERNAME}`` and the like in KeePass entries, as KeePassXC does.
 
 Other text in braces is part of the value.  A placeholder whose result changes over time, or differs between KeePass and
 the versions of KeePassXC, is an error, and so is a reference to nothing, which KeePassXC shows as an empty text.
@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
-_DEEPEST: Final = 10  # references in a row, as in KeePassXC
-_LONGEST: Final = 1 << 20  # characters of a result; references can multiply a text at each step
+_MAX_DEPTH: Final = 10  # references in a row, as in KeePassXC
+_MAX_LENGTH: Final = 1 << 20  # characters of a result; references can multiply a text at each step
 
 _FIELDS: Final = {"T": "Title", "U": "UserName", "P": "Password", "A": "URL", "N": "Notes"}
 _OWN: Final = {label.upper(): label for label in _FIELDS.values()}
@@ -46,7 +46,7 @@ def has_placeholder(text: str) -> bool:
     return _PLACEHOLDER.search(text) is not None
 
 
-class Placeholders:
+class KeePassPlaceholders:
     """The placeholders of one database.
 
     Args:
@@ -77,11 +77,11 @@ class Placeholders:
 
         def replace(found: re.Match[str]) -> str:
             nonlocal size
-            if depth >= _DEEPEST:
+            if depth >= _MAX_DEPTH:
                 raise UnresolvedError("its KeePass references are circular or nested too deeply")
             result = self._resolve_one(entry, found, depth + 1)
             size += len(result)
-            if size > _LONGEST:
+            if size > _MAX_LENGTH:
                 raise UnresolvedError("its KeePass references expand to too much text")
             return result
 

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from ..errors import CorruptError
-from .found import Found
+from .found import FoundValue
 from .items import flag_unusable, mark_seed
 from .one_time import OneTimeCodes, decode_seed, split_query, split_url
 
@@ -28,7 +28,7 @@ def is_seed(label: str) -> bool:
     return label in ("otp", "TOTP Seed") or _NATIVE.fullmatch(label) is not None
 
 
-def convert_seed(found: Found, label: str, fields: Mapping[str, str], account: tuple[str, str]) -> Found:
+def convert_seed(found: FoundValue, label: str, fields: Mapping[str, str], account: tuple[str, str]) -> FoundValue:
     """A seed field's value as a URL with the entry's settings.
 
     Args:
@@ -58,15 +58,15 @@ def _read_codes(label: str, value: str, fields: Mapping[str, str]) -> OneTimeCod
             return None
         return url._replace(parameters=url.parameters | {"secret": _repair(secret)}).read_codes()
     if label == "otp":
-        said = split_query(value)
-        if "key" not in said:
+        parameters = split_query(value)
+        if "key" not in parameters:
             return None
         return OneTimeCodes.build(
-            _decode(said["key"].replace(" ", "+"), said.get("encoding", "base32")),
-            kind=said.get("encoder") or said.get("type", ""),
-            digits=said.get("size", ""),
-            period=said.get("step", ""),
-            algorithm=said.get("otphashmode", ""),
+            _decode(parameters["key"].replace(" ", "+"), parameters.get("encoding", "base32")),
+            kind=parameters.get("encoder") or parameters.get("type", ""),
+            digits=parameters.get("size", ""),
+            period=parameters.get("step", ""),
+            algorithm=parameters.get("otphashmode", ""),
         )
     period, _, rest = fields.get("TOTP Settings", "").partition(";")
     digits = rest.partition(";")[0].strip()  # a third part is the URL of a time server

@@ -14,9 +14,9 @@ from typing import Final
 
 from ..errors import CorruptError
 from . import rawconfig
-from .document import joined
-from .found import Found, Owner, Slot
-from .manifests import as_base64, of_base64
+from .document import join_key_path
+from .found import FoundValue, Slot, ValueOwner
+from .manifests import decode_base64_text, make_base64_writer
 
 name = "keyring"
 
@@ -31,35 +31,35 @@ def recognizes(file: str) -> bool:
     return file.replace("\\", "/").rpartition("/")[2].lower() in _FILES
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every password, as ``SERVICE.USER``; it belongs into the service of that name.
 
     Raises:
         CorruptError: `configparser` cannot read the file, or it is encrypted.
     """
-    return [_found(found, file) for found in rawconfig.read(raw, file, environment)]
+    return [_decode_found(found, file) for found in rawconfig.read(raw, file, environment)]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
     return {
-        joined(_owner(key)): _password(value, file)
+        join_key_path(_owner(key)): _password(value, file)
         for key, value in rawconfig.read_values(raw, file, environment).items()
     }
 
 
-def _found(found: Found, file: str) -> Found:
+def _decode_found(found: FoundValue, file: str) -> FoundValue:
     owner = _owner(found.key)
-    places = tuple(Slot(place.begin, place.end, as_base64(place.write)) for place in found.places)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.places)
     value = _password(found.value, file)
-    return found._replace(key=joined(owner), value=value, places=places, secret=True, owner=owner)
+    return found._replace(key=join_key_path(owner), value=value, places=places, secret=True, owner=owner)
 
 
-def _owner(key: str) -> Owner:
+def _owner(key: str) -> ValueOwner:
     parts = _KEY.fullmatch(key)
     if parts is None:
-        return Owner("", key)
-    return Owner(
+        return ValueOwner("", key)
+    return ValueOwner(
         *(
             _ESCAPED.sub(lambda code: bytes([int(code[1], 16)]), part.encode()).decode(errors="replace")
             for part in parts.groups()
@@ -68,7 +68,7 @@ def _owner(key: str) -> Owner:
 
 
 def _password(value: str, file: str) -> str:
-    text = of_base64(value)
+    text = decode_base64_text(value)
     if text is None:
         raise CorruptError(f"{file}: a password is not valid base64", hint=_ASK)
     if text.startswith(_ENCRYPTED):

@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 
 from ..model.reference import is_reference
 from . import manifests, yaml
-from .document import Document, verified
-from .found import Found, Slot, ends_with
-from .manifests import as_base64, of_base64
+from .document import Document, verify_places
+from .found import FoundValue, Slot, path_ends_with
+from .manifests import decode_base64_text, make_base64_writer
 
 name = "kube"
 
@@ -18,10 +18,10 @@ _NAMED_LISTS = ("clusters", "contexts", "users")
 
 def recognizes(file: str) -> bool:
     """The path of kubectl, and ``*.kubeconfig``."""
-    return ends_with(file, ".kube/config") or file.endswith(".kubeconfig")
+    return path_ends_with(file, ".kube/config") or file.endswith(".kubeconfig")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text and number, as ``users.NAME.user.token``; keys and certificates as the base64 that the file has.
 
     A reference in such a place is base64 too, because kubectl refuses the whole file for anything else there.
@@ -30,8 +30,10 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
         CorruptError: as `yaml.read`.
     """
     document = Document(raw, file)
-    founds = [_embedded(found) for found in manifests.read(yaml.found(document, _leaves(document)))]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [
+        _adapt_embedded_data(found) for found in manifests.read(yaml.make_found_values(document, _leaves(document)))
+    ]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -40,15 +42,15 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def _values(document: Document) -> dict[str, str]:
-    return {key: _reference(key, value) for key, value in yaml.values(_leaves(document)).items()}
+    return {key: _decode_reference(key, value) for key, value in yaml.values(_leaves(document)).items()}
 
 
-def _embedded(found: Found) -> Found:
+def _adapt_embedded_data(found: FoundValue) -> FoundValue:
     found = found._replace(secret=_is_secret(found.key))
     if not found.key.endswith("-data"):
         return found
     places = tuple(Slot(place.begin, place.end, _writer(place.write)) for place in found.places)
-    return found._replace(value=_reference(found.key, found.value), places=places)
+    return found._replace(value=_decode_reference(found.key, found.value), places=places)
 
 
 def _is_secret(key: str) -> bool | None:
@@ -58,20 +60,20 @@ def _is_secret(key: str) -> bool | None:
 
 
 def _writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
-    encoded = as_base64(write)
+    encoded = make_base64_writer(write)
     return lambda text: encoded(text) if is_reference(text) else write(text)
 
 
-def _reference(key: str, value: str) -> str:
+def _decode_reference(key: str, value: str) -> str:
     """The reference that the value is in base64; any other value unchanged."""
     if not key.endswith("-data"):
         return value
-    text = of_base64(value)
+    text = decode_base64_text(value)
     return text if text is not None and is_reference(text) else value
 
 
 def _leaves(document: Document) -> list[yaml.YamlLeaf]:
-    every = yaml.leaves(document)
+    every = yaml.read_leaves(document)
     names = {leaf.path[:2]: leaf.value for leaf in every if _is_name(leaf)}
     often = Counter((path[0], value) for path, value in names.items())
     return [

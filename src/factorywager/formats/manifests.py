@@ -2,7 +2,7 @@
 
 The ``data`` of a ``kind: Secret`` is base64, and kubectl refuses the whole file for anything else there
 (kubernetes.io/docs/concepts/configuration/secret).  So its values are read as a program in the cluster gets them, and
-written back as base64.  `_OF_CLOUDS` has the members of clouds.
+written back as base64.  `_CLOUD_BASE64_MEMBERS` has the members of clouds.
 
 .. versionadded:: 1.4
 """
@@ -15,16 +15,16 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from .found import Found, Slot, ValueOrigin
+from .found import FoundValue, Slot, ValueOrigin
 
 _OBJECT: Final = re.compile(r"(\[[0-9]+\]\.)?(items\[[0-9]+\]\.)?")  # of a file with several documents, of a List
-_WHICH: Final = ValueOrigin("identifies the kind of Kubernetes object", outside=True)
+_OBJECT_KIND: Final = ValueOrigin("identifies the kind of Kubernetes object", outside=True)
 _NO_TEXT: Final = ValueOrigin("binary data in base64, which cannot be replaced with text", outside=False)
 _JSON_ONLY: Final = ValueOrigin("Kubernetes accepts only JSON in this type of Secret", outside=False)
 _SEALED: Final = ValueOrigin("encrypted by Sealed Secrets", outside=True)
 _JSON_TYPES: Final = ("kubernetes.io/dockerconfigjson", "kubernetes.io/dockercfg")
 # kinds that only refer to a secret, in members that sound like the secret's own
-_OF_REFERENCES: Final = (
+_REFERENCE_KINDS: Final = (
     *("ExternalSecret", "ClusterExternalSecret", "PushSecret", "SecretStore", "ClusterSecretStore"),
     *("SecretProviderClass", "VaultStaticSecret", "VaultDynamicSecret", "VaultAuth"),
     *("OnePasswordItem", "InfisicalSecret", "DopplerSecret"),
@@ -32,7 +32,7 @@ _OF_REFERENCES: Final = (
 _REMARK: Final = "decoded from base64"
 # A member in base64, and one that is beside it then: `aws secretsmanager get-secret-value`, `gcloud secrets versions
 # access --format=json`, whose alphabet is that of URLs, and `oci secrets secret-bundle get`.
-_OF_CLOUDS: Final = (
+_CLOUD_BASE64_MEMBERS: Final = (
     ("SecretBinary", "ARN", re.compile(r"arn:aws.*")),
     ("payload.data", "name", re.compile(r"projects/.+/secrets/.+/versions/.+")),
     ("secret-bundle-content.content", "secret-bundle-content.content-type", re.compile("BASE64")),
@@ -41,7 +41,7 @@ _FROM_URLS: Final = str.maketrans("-_", "+/")
 _LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
 
 
-def of_base64(written: str) -> str | None:
+def decode_base64_text(written: str) -> str | None:
     """The text that base64 stands for, as Go's decoder has it, which skips line breaks; ``None`` if it is none."""
     try:
         return base64.b64decode(written.translate(_LINE_BREAKS), validate=True).decode()
@@ -49,22 +49,27 @@ def of_base64(written: str) -> str | None:
         return None
 
 
-def as_base64(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
+def make_base64_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     """Writes a value as base64."""
     return lambda text: write(base64.b64encode(text.encode()).decode())
 
 
-def read(founds: list[Found]) -> list[Found]:
+def read(founds: list[FoundValue]) -> list[FoundValue]:
     """The values of a file, those of manifests as Kubernetes reads them."""
     values = {found.key: found.value for found in founds}
-    founds = [_of_data(one, _decoded(one.value)) if _is_encoded(one.key, values) else one for one in founds]
+    founds = [
+        _with_decoded_data(one, _decode_any_base64(one.value)) if _is_encoded(one.key, values) else one
+        for one in founds
+    ]
     objects = _objects(values)
     return [_read(found, *_split(found.key, objects), values) for found in founds] if objects else founds
 
 
 def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
     """The same for the values alone."""
-    values = {key: _decoded(value) or value if _is_encoded(key, values) else value for key, value in values.items()}
+    values = {
+        key: _decode_any_base64(value) or value if _is_encoded(key, values) else value for key, value in values.items()
+    }
     objects = _objects(values)
     return {key: _value(value, *_split(key, objects)) for key, value in values.items()} if objects else values
 
@@ -85,41 +90,45 @@ def _split(key: str, objects: Mapping[str, str]) -> tuple[str, str, str]:
 
 def _is_encoded(key: str, values: Mapping[str, str]) -> bool:
     """Whether this is a member that a cloud has in base64."""
-    for member, beside, form in _OF_CLOUDS:
+    for member, beside, form in _CLOUD_BASE64_MEMBERS:
         begin = key.removesuffix(member)
         if begin != key and begin[-1:] in ("", ".") and form.fullmatch(values.get(f"{begin}{beside}", "")):
             return True
     return False
 
 
-def _decoded(value: str) -> str | None:
-    return of_base64(value.translate(_FROM_URLS))
+def _decode_any_base64(value: str) -> str | None:
+    return decode_base64_text(value.translate(_FROM_URLS))
 
 
 def _value(value: str, begin: str, kind: str, rest: str) -> str:
     if kind != "Secret" or not rest.startswith("data."):
         return value
-    text = of_base64(value)
+    text = decode_base64_text(value)
     return value if text is None else text
 
 
-def _read(found: Found, begin: str, kind: str, rest: str, values: Mapping[str, str]) -> Found:
+def _read(found: FoundValue, begin: str, kind: str, rest: str, values: Mapping[str, str]) -> FoundValue:
     if kind and rest in ("apiVersion", "kind"):
-        return found._replace(origin=_WHICH)
+        return found._replace(origin=_OBJECT_KIND)
     if kind == "SealedSecret" and rest.startswith("spec.encryptedData."):
         return found._replace(origin=_SEALED)
-    if kind in _OF_REFERENCES:
+    if kind in _REFERENCE_KINDS:
         return found._replace(secret=False)
     if kind != "Secret" or not rest.startswith(("data.", "stringData.")):
         return found
     if values.get(f"{begin}type") in _JSON_TYPES:
         found = found._replace(origin=_JSON_ONLY)
-    return _of_data(found, of_base64(found.value)) if rest.startswith("data.") else found._replace(secret=True)
+    return (
+        _with_decoded_data(found, decode_base64_text(found.value))
+        if rest.startswith("data.")
+        else found._replace(secret=True)
+    )
 
 
-def _of_data(found: Found, text: str | None) -> Found:
+def _with_decoded_data(found: FoundValue, text: str | None) -> FoundValue:
     """A value in base64 that stands for this text."""
     if text is None:
         return found._replace(secret=True, places=(), origin=_NO_TEXT)
-    places = tuple(Slot(place.begin, place.end, as_base64(place.write)) for place in found.places)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.places)
     return found._replace(value=text, places=places, remarks=(*found.remarks, _REMARK), secret=True)

@@ -9,24 +9,24 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import WITHOUT_MARK, Document, by_key, joined, repeated, verified
-from .found import Found, Slot, ends_with
+from .document import REMOVE_BOM_HINT, Document, describe_duplicates, group_by_key, join_key_path, verify_places
+from .found import FoundValue, Slot, path_ends_with
 
 name = "mysql"
 
 _SPACE: Final = " \t\n\v\f\r\xa0"  # my_isspace of latin1
-_LONGEST: Final = 4094  # bytes of a line; a longer one is read as two lines
+_MAX_LINE: Final = 4094  # bytes of a line; a longer one is read as two lines
 # A quote within a value hides a # until the same quote, or the line's end; a backslash counts only there.
 _BEFORE_COMMENT: Final = re.compile(r"""(?:[^'"#]|'(?:\\.|[^'\\])*(?:'|\\?\Z)|"(?:\\.|[^"\\])*(?:"|\\?\Z))*""")
 _ESCAPE: Final = re.compile(r"\\(.)")
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "s": " ", '"': '"', "'": "'", "\\": "\\"}
-_WRITTEN: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r", "\b": "\\b", '"': '\\"', "\\": "\\\\"}
+_WRITE_ESCAPES: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r", "\b": "\\b", '"': '\\"', "\\": "\\\\"}
 _BARE: Final = re.compile(r"[A-Za-z0-9_./:@%+,=~-]*")
 
 
 def recognizes(file: str) -> bool:
     """``.my.cnf``, ``my.cnf``, ``my.ini`` on Windows, and Debian's own."""
-    return ends_with(file, ".my.cnf", "my.cnf", "my.ini", "mysql/debian.cnf")
+    return path_ends_with(file, ".my.cnf", "my.cnf", "my.ini", "mysql/debian.cnf")
 
 
 class _Option(NamedTuple):
@@ -38,15 +38,17 @@ class _Option(NamedTuple):
     end: int
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every option that has a value, as ``group.option``.  Files that it includes are not read.
 
     Raises:
         CorruptError: the clients refuse a line, or read it as two.
     """
     document = Document(raw, file)
-    founds = [_found(raw, options) for options in by_key(_options(document, raw), lambda one: one.key).values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [
+        _make_found(raw, options) for options in group_by_key(_options(document, raw), lambda one: one.key).values()
+    ]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -54,14 +56,16 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {option.key: option.value for option in _options(Document(raw, file), raw)}
 
 
-def _found(raw: bytes, options: list[_Option]) -> Found:
+def _make_found(raw: bytes, options: list[_Option]) -> FoundValue:
     last = options[-1]
     same = [option for option in options if option.value == last.value]
     places = tuple(Slot(option.begin, option.end, _write) for option in same)
     lines = [raw.count(b"\n", 0, option.begin) + 1 for option in options]
-    remarks = repeated(lines, "the last one is used", alike=len(same) == len(options))
+    remarks = describe_duplicates(lines, "the last one is used", alike=len(same) == len(options))
     others = tuple(option.value for option in options if option.value != last.value)
-    return Found(last.key, last.value, lines[-1], places, remarks, secret=_is_password(last.key) or None, others=others)
+    return FoundValue(
+        last.key, last.value, lines[-1], places, remarks, secret=_is_password(last.key) or None, others=others
+    )
 
 
 def _is_password(key: str) -> bool:
@@ -79,20 +83,20 @@ def _is_password(key: str) -> bool:
 
 
 def _options(document: Document, raw: bytes) -> Iterator[_Option]:
-    if document.is_marked:
-        document.refuse(0, "the file starts with a byte-order mark, which MySQL rejects", WITHOUT_MARK)
-    document.need_lines()
+    if document.has_bom:
+        document.reject(0, "the file starts with a byte-order mark, which MySQL rejects", REMOVE_BOM_HINT)
+    document.reject_cr_line_endings()
     group: str | None = None
     begin = 0
     for number, line in enumerate(raw.decode("latin-1").split("\n"), 1):  # a character for each byte
         content = line.strip(_SPACE)
         if content and content[0] not in "#;!":
-            if len(line) > _LONGEST:
-                document.refuse_line(number, f"line is too long: MySQL splits lines after {_LONGEST:,} bytes")
+            if len(line) > _MAX_LINE:
+                document.reject_line(number, f"line is too long: MySQL splits lines after {_MAX_LINE:,} bytes")
             if content[0] == "[":
                 group = _text(document, number, content[1:].partition("]")[0].rstrip(_SPACE))
             elif group is None:
-                document.refuse_line(number, "expected a [group] header before this line")
+                document.reject_line(number, "expected a [group] header before this line")
             else:
                 yield from _option(document, number, group, line, begin)
         begin += len(line) + 1
@@ -106,13 +110,13 @@ def _option(document: Document, number: int, group: str, line: str, begin: int) 
     option = option.strip(_SPACE)
     if not equals:
         if any(space in option for space in _SPACE):
-            document.refuse_line(number, "missing = between the option and its value")
+            document.reject_line(number, "missing = between the option and its value")
         return
     at = begin + commented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
     value = value.strip(_SPACE)
     read_ = value[1:-1] if len(value) > 1 and value[0] in "'\"" and value[0] == value[-1] else value
     text = _ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[0]), read_)
-    key = joined((group, _text(document, number, option)))
+    key = join_key_path((group, _text(document, number, option)))
     yield _Option(key, _text(document, number, text), at, at + len(value))
 
 
@@ -121,10 +125,10 @@ def _text(document: Document, number: int, text: str) -> str:
     try:
         return text.encode("latin-1").decode()
     except UnicodeDecodeError:
-        document.refuse_line(number, "MySQL would truncate the last character of this value", "put the value in quotes")
+        document.reject_line(number, "MySQL would truncate the last character of this value", "put the value in quotes")
 
 
 def _write(text: str) -> bytes:
     if _BARE.fullmatch(text):
         return text.encode()
-    return b'"%s"' % "".join(_WRITTEN.get(character, character) for character in text).encode()
+    return b'"%s"' % "".join(_WRITE_ESCAPES.get(character, character) for character in text).encode()

@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from ..detection.tokens import expression_of, marked
-from .found import Found
+from ..detection.tokens import compile_token_pattern, find_candidate_kinds
+from .found import FoundValue
 
 HIDDEN: Final = "part of this name looks like a secret; that part is hidden here and stays in the file"
 
@@ -24,7 +24,7 @@ _VARIABLE: Final = re.compile(r"[A-Z_][A-Z0-9_]*")
 _GAP: Final = re.compile(r"\0([0-9]+)\0")
 _UUID: Final = re.compile(r"(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _SPECIAL: Final = re.compile(r"[!$^&*#~?]")
-_SHORTEST_PASSWORD: Final = 8
+_MIN_PASSWORD_LENGTH: Final = 8
 
 # How often the kind of character changes (small, capital, digit) per character, not counting a capital before a small
 # letter: 0.45 in random letters and digits, 0.47 in hexadecimal digits, 0.3 in base32, up to 0.2 in words and versions.
@@ -35,15 +35,15 @@ _CHANGE: Final = re.compile(r"(?=[a-z][A-Z0-9]|[A-Z][0-9]|[0-9][A-Za-z])")
 
 def may_be_secret(text: str) -> bool:
     """Whether a text that is to be a name contains what looks like a secret."""
-    return bool(_cut(text)[1])
+    return bool(_extract_secret_parts(text)[1])
 
 
-def concealed(founds: list[Found]) -> list[Found]:
+def redact_keys(founds: list[FoundValue]) -> list[FoundValue]:
     """The same values under keys that can be shown.
 
     .. versionadded:: 1.4
     """
-    keys = shown([found.key for found in founds])
+    keys = make_display_keys([found.key for found in founds])
     return [
         found._replace(key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, HIDDEN))
         if keys[found.key] != found.key
@@ -52,30 +52,30 @@ def concealed(founds: list[Found]) -> list[Found]:
     ]
 
 
-def shown(keys: Iterable[str]) -> dict[str, str]:
+def make_display_keys(keys: Iterable[str]) -> dict[str, str]:
     """The key to show for each key of a file: ``hidden-1`` in place of each text that looks like a secret.
 
     The numbers depend on the keys alone, so a file has the same ones after its values have changed.
 
     .. versionadded:: 1.4
     """
-    every = {key: _cut(key) for key in keys}
+    every = {key: _extract_secret_parts(key) for key in keys}
     secrets = {text for _, hidden in every.values() for text in hidden}
     taken = {word for key in every for word in re.findall(r"hidden-[0-9]+", key)} if secrets else set()
     free = (name for name in map("hidden-{}".format, range(1, len(secrets) + len(taken) + 1)) if name not in taken)
     names = dict(zip(sorted(secrets), free, strict=False))
-    return {key: _filled(cut, [names[text] for text in hidden]) for key, (cut, hidden) in every.items()}
+    return {key: _fill_gaps(cut, [names[text] for text in hidden]) for key, (cut, hidden) in every.items()}
 
 
-def shown_alone(key: str) -> str:
+def make_display_key(key: str) -> str:
     """One key as it can be shown, for an error.
 
     .. versionadded:: 1.4
     """
-    return shown([key])[key]
+    return make_display_keys([key])[key]
 
 
-def variables(names: Iterable[str]) -> str:
+def describe_variables(names: Iterable[str]) -> str:
     """Variables that a value names, for a remark; those that may be parts of a password are only counted.
 
     .. versionadded:: 1.4
@@ -86,7 +86,7 @@ def variables(names: Iterable[str]) -> str:
     return ", ".join([*shown, *([f"{others} ${{…}}"] if others else [])])
 
 
-def _cut(key: str) -> tuple[str, list[str]]:
+def _extract_secret_parts(key: str) -> tuple[str, list[str]]:
     """The key with numbered gaps for the texts in it that look like secrets, and those texts."""
     hidden: list[str] = []
 
@@ -104,15 +104,15 @@ def _cut(key: str) -> tuple[str, list[str]]:
 
     key = key.replace("\0", "\ufffd")
     cut = _ACCOUNT.sub(lambda found: gap(found[0]), key)
-    for token in marked(cut):
+    for token in find_candidate_kinds(cut):
         if token.name == "private key":
             return "\x000\x00", [key]
         if token.marks != ("://",):  # its account is a gap already
-            cut = expression_of(token).sub(lambda found: gap(found[0]), cut)
+            cut = compile_token_pattern(token).sub(lambda found: gap(found[0]), cut)
     return _PART.sub(part, cut), hidden
 
 
-def _filled(cut: str, names: list[str]) -> str:
+def _fill_gaps(cut: str, names: list[str]) -> str:
     return _GAP.sub(lambda gap: names[int(gap[1])], cut)
 
 
@@ -121,7 +121,7 @@ def _is_password(text: str) -> bool:
     if text.endswith("="):
         return _PADDED.fullmatch(text) is not None
     return (
-        len(text) >= _SHORTEST_PASSWORD
+        len(text) >= _MIN_PASSWORD_LENGTH
         and not re.search(r"[\s/:]", text)
         and bool(_SPECIAL.search(text) and re.search(r"[0-9]", text) and re.search(r"[A-Za-z]", text))
     )

@@ -8,17 +8,17 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, repeat
 from typing import Any, Final, NamedTuple
 
-from ..detection.names import named as says_secret
+from ..detection.names import classify_name as says_secret
 from ..errors import CorruptError
 from .columns import is_password
-from .document import DEEPEST, Document, Path, bounded, has_surrogate, joined
-from .names import shown_alone
+from .document import MAX_DEPTH, Document, KeyPath, check_value_limits, has_surrogate, join_key_path
+from .names import make_display_key
 
 # A name as of an environment variable; base64 ends in = and has no more after it.
 _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][A-Za-z0-9_.-]{1,100})=(?!=?\Z)(.+)", re.DOTALL)
 # Members that name a value in a list of fields: in environments; and elsewhere, if they tell its kind.
 _NAMES: Final = ("name", "Name", "key", "Key", "variable", "parameterKey", "ParameterKey", "option_name", "OptionName")
-_TELLING: Final = ("label", "title", "fieldName", "field", "id")
+_LABEL_MEMBERS: Final = ("label", "title", "fieldName", "field", "id")
 _OPTION: Final = re.compile(r"--?([A-Za-z][A-Za-z0-9_-]{1,60})")
 _VALUES: Final = frozenset({"value", "parametervalue", "stringdata", "secretvalue", "option_value", "val"})
 _CONTENTS: Final = _VALUES | {"content", "data", "text"}  # Proton Pass has them one in the other
@@ -27,49 +27,50 @@ _KINDS: Final = frozenset({"type", "kind", "fieldtype", "field_type", "valuetype
 _SECRET_KINDS: Final = frozenset({"concealed", "hidden", "password", "secret", "sensitive", "masked", "securestring"})
 _SECRET_SWITCHES: Final = frozenset({"sensitive", "issecret", "is_secret", "secret", "secure", "concealed", "masked"})
 _ONE: Final = re.compile(r"1(?:\.0*)?(?:[eE][+-]?0+)?")
-_OF_KEY_VAULT: Final = re.compile(r"https://[^/\s]+/secrets/")  # as `az keyvault secret show` names one
-_LONGEST_NAME: Final = 200  # characters; no source but judgement
+_KEY_VAULT_ID: Final = re.compile(r"https://[^/\s]+/secrets/")  # as `az keyvault secret show` names one
+_MAX_NAME_LENGTH: Final = 200  # characters; no source but judgement
 
 
-def flattened(root: Any, document: Document) -> dict[str, str]:
+def flatten_values(root: Any, document: Document) -> dict[str, str]:
     """Every text and number in nested lists and dictionaries, by its path and in order; numbers as Python writes them.
 
     Raises:
         CorruptError: they are nested deeper, more, or named longer than in any file of credentials.
     """
     values: dict[str, str] = {}
-    open_: list[tuple[Path, Any]] = [((), root)]
+    open_: list[tuple[KeyPath, Any]] = [((), root)]
     while open_:
         path, node = open_.pop()
         if isinstance(node, (dict, list)):
-            if len(path) >= DEEPEST:
+            if len(path) >= MAX_DEPTH:
                 raise CorruptError(f"{document.file}: values are nested too deeply")
             children: list[tuple[Any, Any]] = list(node.items() if isinstance(node, dict) else enumerate(node))
             open_ += [((*path, name), child) for name, child in reversed(children)]
         elif isinstance(node, (str, int, float)) and not isinstance(node, bool):
             text = str(node)
-            bounded(path, len(values), document)
+            check_value_limits(path, len(values), document)
             if has_surrogate(text):
                 raise CorruptError(
-                    f"{document.file}: {shown_alone(joined(path))} is not valid Unicode (unpaired surrogate)"
+                    f"{document.file}: {make_display_key(join_key_path(path))} is not valid Unicode "
+                    "(unpaired surrogate)"
                 )
-            pair = assignment(path, text)
-            values[joined(path)] = text if pair is None else pair[1]
+            pair = split_assignment(path, text)
+            values[join_key_path(path)] = text if pair is None else pair[1]
     return values
 
 
-def assignment(path: Path, text: str) -> tuple[str, str] | None:
+def split_assignment(path: KeyPath, text: str) -> tuple[str, str] | None:
     """The name and the value of ``- NAME=value`` in a list, as docker has its environments; ``None`` if it is none."""
     found = _ASSIGNMENT.fullmatch(text) if is_element(path) else None
     return None if found is None else (found[1], found[2])
 
 
 def is_element(path: Sequence[str | int]) -> bool:
-    """Whether this is an element of a list; only there may an `assignment` be."""
+    """Whether this is an element of a list; only there may an `split_assignment` be."""
     return bool(path) and isinstance(path[-1], int)
 
 
-def assigning(name: str | None, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
+def make_assignment_writer(name: str | None, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     """Writes a value where ``NAME=value`` is; with no name, where the value alone is."""
     return write if name is None else lambda text: write(f"{name}={text}")
 
@@ -89,7 +90,7 @@ class NestedField(NamedTuple):
 UNKNOWN: Final = NestedField(None, None)
 
 
-def described(values: Mapping[Path, str], switches: Iterable[Path] = ()) -> dict[Path, NestedField]:
+def find_field_labels(values: Mapping[KeyPath, str], switches: Iterable[KeyPath] = ()) -> dict[KeyPath, NestedField]:
     """The values whose names or marks stand beside them: ``{name: NAME, value: VALUE}``, and ``[--NAME, VALUE]``.
 
     The former is how Kubernetes and Amazon ECS have environments, and password managers their fields; the latter is a
@@ -98,11 +99,11 @@ def described(values: Mapping[Path, str], switches: Iterable[Path] = ()) -> dict
     Args:
         switches: the paths of ``true``, which is no value.
     """
-    beside: dict[Path, dict[str | int, str]] = {}
+    beside: dict[KeyPath, dict[str | int, str]] = {}
     for path, text in chain(values.items(), zip(switches, repeat("true"))):
-        if path and len(text) <= _LONGEST_NAME:
+        if path and len(text) <= _MAX_NAME_LENGTH:
             beside.setdefault(path[:-1], {})[path[-1]] = text
-    fields: dict[Path, NestedField] = {}
+    fields: dict[KeyPath, NestedField] = {}
     for path, text in values.items():
         member = path[-1] if path else None
         if isinstance(member, str) and member.lower() in _CONTENTS:
@@ -114,26 +115,28 @@ def described(values: Mapping[Path, str], switches: Iterable[Path] = ()) -> dict
     return fields
 
 
-def _field(path: Path, beside: Mapping[Path, Mapping[str | int, str]]) -> NestedField:
+def _field(path: KeyPath, beside: Mapping[KeyPath, Mapping[str | int, str]]) -> NestedField:
     """The field beside the value at this path, or beside a member that holds only the value."""
     holder = path[:-1]
     if holder and isinstance(holder[-1], str) and holder[-1].lower() in _CONTENTS:
         holder = holder[:-1]
     texts = {member: text for member, text in beside.get(holder, {}).items() if (*holder, member) != path}
-    is_secret = any(_marks(str(member), text) for member, text in texts.items())
+    is_secret = any(_marks_secret(str(member), text) for member, text in texts.items())
     if not is_secret and str(path[-1]).lower() not in _VALUES:
         return UNKNOWN
-    name = next((texts[member] for member in (*_NAMES, *(_TELLING if is_secret else ())) if texts.get(member)), None)
+    name = next(
+        (texts[member] for member in (*_NAMES, *(_LABEL_MEMBERS if is_secret else ())) if texts.get(member)), None
+    )
     if name is None:
-        telling = (texts[member] for member in _TELLING if says_secret(texts.get(member, ""), "") is not None)
+        telling = (texts[member] for member in _LABEL_MEMBERS if says_secret(texts.get(member, ""), "") is not None)
         name = next(telling, None) or next(filter(is_password, texts.values()), None)
         is_secret = is_secret or (name is not None and is_password(name) and not says_secret(name, ""))
     return NestedField(name, is_secret or None)
 
 
-def _marks(member: str, text: str) -> bool:
+def _marks_secret(member: str, text: str) -> bool:
     """Whether a member of a field tells that the field is a secret."""
-    if member == "id" and _OF_KEY_VAULT.match(text):
+    if member == "id" and _KEY_VAULT_ID.match(text):
         return True
     if member.lower() in _KINDS:
         return text.strip().lower() in _SECRET_KINDS
@@ -145,10 +148,10 @@ def is_one(text: str) -> bool:
     return _ONE.fullmatch(text.strip()) is not None
 
 
-def switched(root: Any) -> list[Path]:
+def find_true_paths(root: Any) -> list[KeyPath]:
     """The paths of ``True`` in nested lists and dictionaries."""
-    found: list[Path] = []
-    open_: list[tuple[Path, Any]] = [((), root)]
+    found: list[KeyPath] = []
+    open_: list[tuple[KeyPath, Any]] = [((), root)]
     while open_:
         path, node = open_.pop()
         if isinstance(node, (dict, list)):
@@ -159,29 +162,29 @@ def switched(root: Any) -> list[Path]:
     return found
 
 
-def a_dict(node: Any, member: str) -> dict[str, Any]:
+def get_dict(node: Any, member: str) -> dict[str, Any]:
     """The member, or an empty dictionary if it is missing or something else."""
     found = node.get(member) if isinstance(node, dict) else None
     return found if isinstance(found, dict) else {}
 
 
-def a_list(node: Any, member: str) -> list[Any]:
+def get_list(node: Any, member: str) -> list[Any]:
     """The member, or an empty list if it is missing or something else."""
     found = node.get(member) if isinstance(node, dict) else None
     return found if isinstance(found, list) else []
 
 
-def a_text(node: Any, member: str) -> str:
+def get_str(node: Any, member: str) -> str:
     """The member, or an empty text if it is missing or something else."""
     found = node.get(member) if isinstance(node, dict) else None
     return found if isinstance(found, str) else ""
 
 
-def named(names: Iterable[str]) -> list[Path]:
+def make_unique_paths(names: Iterable[str]) -> list[KeyPath]:
     """A path for each of several things: its name, plus a number if it shares the name, or the number alone."""
     every = list(names)
     often, seen = Counter(every), Counter[str]()
-    paths: list[Path] = []
+    paths: list[KeyPath] = []
     for at, one in enumerate(every):
         seen[one] += 1
         paths.append((at,) if not one else (one,) if often[one] == 1 else (one, seen[one] - 1))

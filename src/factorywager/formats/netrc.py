@@ -10,8 +10,16 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import Document, Path, by_key, cannot_hold, joined, repeated, verified
-from .found import Found, ends_with
+from .document import (
+    Document,
+    KeyPath,
+    describe_duplicates,
+    group_by_key,
+    join_key_path,
+    make_unwritable_error,
+    verify_places,
+)
+from .found import FoundValue, path_ends_with
 from .names import may_be_secret
 
 name = "netrc"
@@ -32,7 +40,7 @@ _ENTRIES: Final = ("machine", "default", "macdef")
 
 def recognizes(file: str) -> bool:
     """``.netrc``, and ``_netrc`` on Windows."""
-    return ends_with(file, ".netrc", "_netrc")
+    return path_ends_with(file, ".netrc", "_netrc")
 
 
 class _Token(NamedTuple):
@@ -49,15 +57,15 @@ class _Entry(NamedTuple):
     begin: int
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every login, account and password, as ``host.password``, or ``host.login.password`` if a host has several logins.
 
     Raises:
         CorruptError: a word is not a keyword of netrc files.
     """
     document = Document(raw, file)
-    founds = [_found(document, key, tokens) for key, tokens in _fields(document).items()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [_make_found(document, key, tokens) for key, tokens in _fields(document).items()]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -65,25 +73,25 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return _values(Document(raw, file))
 
 
-def _found(document: Document, key: str, tokens: list[_Token]) -> Found:
+def _make_found(document: Document, key: str, tokens: list[_Token]) -> FoundValue:
     last = tokens[-1]
     same = [token for token in tokens if token.text == last.text]
     lines = (document.line(token.begin) for token in tokens)
-    remarks = repeated(lines, "Python uses the last one and curl the first", alike=len(same) == len(tokens))
+    remarks = describe_duplicates(lines, "Python uses the last one and curl the first", alike=len(same) == len(tokens))
     places = tuple(document.place(token.begin, token.end, _write) for token in same)
-    everything = (*remarks, *_dialects(document, last))
+    everything = (*remarks, *_describe_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
-    return Found(key, last.text, document.line(last.begin), places, everything, secret=is_password, others=others)
+    return FoundValue(key, last.text, document.line(last.begin), places, everything, secret=is_password, others=others)
 
 
-def _dialects(document: Document, token: _Token) -> Iterator[str]:
+def _describe_dialects(document: Document, token: _Token) -> Iterator[str]:
     """Remarks on a token that is written like this, if curl reads it differently."""
     written, before = document.text[token.begin : token.end], document.text[: token.begin]
     if written.startswith("#"):
         yield "curl treats the leading # as the start of a comment"
     if "\n" in before[len(before.rstrip(" \t\r\n")) :]:
         yield "curl may ignore a value that is not on the same line as its keyword"
-    if document.is_marked:
+    if document.has_bom:
         yield "the file starts with a byte-order mark, so Python rejects it and curl skips the first entry"
     quoted = written.startswith('"')
     if ("\\" in written and not quoted) or _OTHER_ESCAPE.search(written):
@@ -102,7 +110,7 @@ def _values(document: Document) -> dict[str, str]:
 
 def _fields(document: Document) -> dict[str, list[_Token]]:
     """Every field by its key; an account that is there more than once has several tokens per field."""
-    document.need_lines()
+    document.reject_cr_line_endings()
     entries = list(_entries(document))
     logins: dict[str, set[str]] = {}
     for entry in entries:
@@ -112,7 +120,7 @@ def _fields(document: Document) -> dict[str, list[_Token]]:
     unnamed = {host: sorted(texts) for host, texts in logins.items() if any(map(may_be_secret, texts))}
     for entry in entries:
         login = entry.fields.get("login")
-        path: Path = (entry.host,)
+        path: KeyPath = (entry.host,)
         several = len(logins[entry.host]) > 1 and entry.host not in unnamed
         if several and login is not None:
             path = (entry.host, login.text)
@@ -120,8 +128,8 @@ def _fields(document: Document) -> dict[str, list[_Token]]:
             path = (entry.host, unnamed[entry.host].index(login.text))
         for field, token in entry.fields.items():
             if not (several and field == "login"):  # then it is part of the key
-                fields.append((joined((*path, field)), token))
-    return {key: [token for _, token in same] for key, same in by_key(fields, lambda field: field[0]).items()}
+                fields.append((join_key_path((*path, field)), token))
+    return {key: [token for _, token in same] for key, same in group_by_key(fields, lambda field: field[0]).items()}
 
 
 def _entries(document: Document) -> Iterator[_Entry]:
@@ -145,7 +153,7 @@ def _entries(document: Document) -> Iterator[_Entry]:
         elif entry is not None and token.text in _FIELDS:
             entry.fields[_FIELDS[token.text]] = tokens.after(token)
         else:
-            document.refuse(
+            document.reject(
                 token.begin, "unknown netrc keyword", "check for an unclosed quote, or a value with an unquoted space"
             )
     if entry is not None:
@@ -165,7 +173,7 @@ class _Tokens:
         if found is None:
             begin = self._at + len(text[self._at :]) - len(text[self._at :].lstrip(" \t\r\n"))
             if begin < len(text):
-                self._document.refuse(begin, "unclosed quote")
+                self._document.reject(begin, "unclosed quote")
             return None
         group = "bare" if found["quoted"] is None else "quoted"
         self._at = found.end()
@@ -180,7 +188,7 @@ class _Tokens:
         """
         token = self.next()
         if token is None:
-            self._document.refuse(keyword.begin, f"expected a value after {keyword.text}")
+            self._document.reject(keyword.begin, f"expected a value after {keyword.text}")
         return token
 
     def skip_line(self, token: _Token) -> None:
@@ -191,7 +199,7 @@ class _Tokens:
         """A macro ends at an empty line."""
         end = re.compile(r"\n\r?\n").search(self._document.text, token.end)
         if end is None:
-            self._document.refuse(token.begin, "expected an empty line after this macro")
+            self._document.reject(token.begin, "expected an empty line after this macro")
         self._at = end.end()
 
 
@@ -200,6 +208,6 @@ def _write(text: str) -> bytes:
     if _SAFE.fullmatch(text):
         return text.encode()
     if "\n" in text or "\r" in text:
-        raise cannot_hold("a netrc file", "containing a newline")
+        raise make_unwritable_error("a netrc file", "containing a newline")
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'.encode()

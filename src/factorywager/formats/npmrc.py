@@ -9,9 +9,20 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple, NoReturn
 
-from .document import Document, Path, bounded, by_key, cannot_hold, has_surrogate, joined, quoted, repeated, verified
-from .found import Found, ValueOrigin, ends_with
-from .names import variables
+from .document import (
+    Document,
+    KeyPath,
+    check_value_limits,
+    describe_duplicates,
+    group_by_key,
+    has_surrogate,
+    join_key_path,
+    make_unwritable_error,
+    quote_json,
+    verify_places,
+)
+from .found import FoundValue, ValueOrigin, path_ends_with
+from .names import describe_variables
 
 name = "npmrc"
 
@@ -30,27 +41,27 @@ _NO_TEXT: Final = ("true", "false", "null")
 
 def recognizes(file: str) -> bool:
     """``.npmrc`` of a user or a project, and npm's global ``npmrc``."""
-    return ends_with(file, ".npmrc", "npmrc")
+    return path_ends_with(file, ".npmrc", "npmrc")
 
 
 class _Line(NamedTuple):
-    path: Path
+    path: KeyPath
     raw: str  # before ${…} is replaced
     begin: int
     end: int
     tail: str  # the rest of the line
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every option that is text, with environment variables replaced as npm does; arrays as ``name[0]``.
 
     Raises:
         CorruptError: npm does not understand a line; npm ignores such a line.
     """
     document = Document(raw, file)
-    lines = by_key(_lines(document, environment), lambda line: joined(line.path))
-    founds = [_found(document, key, every, environment) for key, every in lines.items()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    lines = group_by_key(_lines(document, environment), lambda line: join_key_path(line.path))
+    founds = [_make_found(document, key, every, environment) for key, every in lines.items()]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -58,7 +69,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return _values(Document(raw, file), environment)
 
 
-def written(text: str) -> str:
+def quote_npmrc_value(text: str) -> str:
     """The text after a ``=`` from which npm reads this value.
 
     Raises:
@@ -67,40 +78,42 @@ def written(text: str) -> str:
     return _writer("", {})(text).decode()
 
 
-def value_of(text: str) -> str:
+def parse_npmrc_value(text: str) -> str:
     """The value that npm reads from the text after a ``=``: without quotes and comment, and with its variables."""
-    return _unsafe(text) or text
+    return _unquote(text) or text
 
 
-def _found(document: Document, key: str, lines: list[_Line], environment: Mapping[str, str]) -> Found:
+def _make_found(document: Document, key: str, lines: list[_Line], environment: Mapping[str, str]) -> FoundValue:
     last = lines[-1]
-    value = _replaced(last.raw, environment)
+    value = _expand_variables(last.raw, environment)
     alike = all(line.raw == last.raw for line in lines)
-    remarks = [*repeated((document.line(line.begin) for line in lines), "the last one is used", alike=alike)]
+    remarks = [*describe_duplicates((document.line(line.begin) for line in lines), "the last one is used", alike=alike)]
     asked = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
     for known, names in (
         ("from the environment", [name for name in asked if name in environment]),
         ("but that is not set in the environment", [name for name in asked if name not in environment]),
     ):
         if names:
-            remarks.append(f"the value contains {variables(names)} {known}")
-    origin = ValueOrigin(f"built from {variables(asked)} in the environment", outside=True) if asked else None
+            remarks.append(f"the value contains {describe_variables(names)} {known}")
+    origin = ValueOrigin(f"built from {describe_variables(asked)} in the environment", outside=True) if asked else None
     places = tuple(
         document.place(line.begin, line.end, _writer(line.tail, environment)) for line in lines if line.raw == last.raw
     )
     secret = True if _SECRET.search(last.path[-1] if isinstance(last.path[-1], str) else "") else None
-    others = tuple(_replaced(line.raw, environment) for line in lines if line.raw != last.raw)
+    others = tuple(_expand_variables(line.raw, environment) for line in lines if line.raw != last.raw)
     line = document.line(last.begin)
-    return Found(key, value, line, places, tuple(remarks), secret=secret, origin=origin, others=others)
+    return FoundValue(key, value, line, places, tuple(remarks), secret=secret, origin=origin, others=others)
 
 
 def _values(document: Document, environment: Mapping[str, str]) -> dict[str, str]:
-    return {joined(line.path): _replaced(line.raw, environment) for line in _lines(document, environment)}
+    return {
+        join_key_path(line.path): _expand_variables(line.raw, environment) for line in _lines(document, environment)
+    }
 
 
 def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line]:
-    section: Path = ()
-    counts: dict[Path, int] = {}
+    section: KeyPath = ()
+    counts: dict[KeyPath, int] = {}
     count = 0
     for line in _LINE.finditer(document.text):
         content = line[0].strip(_SPACE)
@@ -108,25 +121,25 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             continue
         header = _HEADER.fullmatch(line[0])
         if header is not None:
-            section = (_unsafe(header[1]) or "",)
+            section = (_unquote(header[1]) or "",)
             continue
         pair = _PAIR.fullmatch(line[0])
         if pair is None:
-            document.refuse(line.start(), "expected name=value")
-        option = _unsafe(pair[1])
+            document.reject(line.start(), "expected name=value")
+        option = _unquote(pair[1])
         if option is None or pair[2] is None:
             continue  # a bare name is `true`, which is not text
-        option = _replaced(option, environment)
-        path: Path = (*section, option)
+        option = _expand_variables(option, environment)
+        path: KeyPath = (*section, option)
         if len(option) > 2 and option.endswith("[]"):
             path = (*section, option[:-2], counts.get(path, 0))
             counts[(*section, option)] = counts.get((*section, option), 0) + 1
-        value = _unsafe(pair[3])
+        value = _unquote(pair[3])
         if value is None or value in _NO_TEXT:
             continue
-        bounded(path, count, document)
+        check_value_limits(path, count, document)
         if has_surrogate(value):
-            document.refuse(line.start(), "the value is not valid Unicode (unpaired surrogate)")
+            document.reject(line.start(), "the value is not valid Unicode (unpaired surrogate)")
         count += 1
         begin = line.start() + pair.start(3) + len(pair[3]) - len(pair[3].lstrip(_SPACE))
         end = begin + _written_length(pair[3].strip(_SPACE))
@@ -145,7 +158,7 @@ def _written_length(text: str) -> int:
     return len(found[0].rstrip(_SPACE)) if found else 0
 
 
-def _unsafe(text: str) -> str | None:
+def _unquote(text: str) -> str | None:
     """The text that `ini` reads for a name or a value; ``None`` if it is JSON that is not text."""
     import json
 
@@ -155,18 +168,18 @@ def _unsafe(text: str) -> str | None:
     if text.startswith("'"):
         text = text[1:-1]
     try:
-        value = json.loads(text, parse_constant=_refused)
+        value = json.loads(text, parse_constant=_reject_constant)
     except (ValueError, RecursionError):
         return text
     return value if isinstance(value, str) else None
 
 
-def _refused(constant: str) -> NoReturn:
+def _reject_constant(constant: str) -> NoReturn:
     """JSON has no NaN, but Python's parser accepts it."""
     raise ValueError(constant)
 
 
-def _replaced(text: str, environment: Mapping[str, str]) -> str:
+def _expand_variables(text: str, environment: Mapping[str, str]) -> str:
     """npm's `env-replace`, after its `parse-field` has stripped white space."""
 
     def value(found: re.Match[str]) -> str:
@@ -183,9 +196,13 @@ def _writer(tail: str, environment: Mapping[str, str]) -> Callable[[str], bytes]
 
     def write(text: str) -> bytes:
         for candidate in _candidates(text):
-            if "\n" not in candidate and "\r" not in candidate and _reads(candidate + tail, environment) == text:
+            if (
+                "\n" not in candidate
+                and "\r" not in candidate
+                and _parse_written(candidate + tail, environment) == text
+            ):
                 return candidate.encode()
-        raise cannot_hold("an .npmrc file", "with surrounding spaces (or true, false or null)")
+        raise make_unwritable_error("an .npmrc file", "with surrounding spaces (or true, false or null)")
 
     return write
 
@@ -194,12 +211,12 @@ def _candidates(text: str) -> Iterator[str]:
     yield text
     escaped = _VARIABLE.sub(lambda found: f"{found[1] * 2}\\{found[0][len(found[1]) :]}", text)
     yield re.sub(r"([\\;#])", r"\\\1", escaped)
-    yield quoted(escaped).replace("\u2028", "\\u2028").replace("\u2029", "\\u2029")
+    yield quote_json(escaped).replace("\u2028", "\\u2028").replace("\u2029", "\\u2029")
 
 
-def _reads(written: str, environment: Mapping[str, str]) -> str | None:
+def _parse_written(written: str, environment: Mapping[str, str]) -> str | None:
     """The value that npm reads if this follows the ``=``."""
-    value = _unsafe(written)
+    value = _unquote(written)
     if value is None or value in _NO_TEXT or "\u2028" in written or "\u2029" in written:
         return None
-    return _replaced(value, environment)
+    return _expand_variables(value, environment)

@@ -15,11 +15,11 @@ from urllib.parse import quote, unquote, unquote_plus
 
 from ..errors import CorruptError
 
-SHORTEST_SEED: Final = 10  # bytes; RFC 4226 requires 16, but many sites issue 10
+MIN_SEED_LENGTH: Final = 10  # bytes; RFC 4226 requires 16, but many sites issue 10
 
 _HASHES: Final = {"SHA1": "sha1", "SHA256": "sha256", "SHA512": "sha512"}
-_MOST_DIGITS: Final = 10  # of the 31 bits that RFC 4226 takes from the hash
-_LONGEST_NUMBER: Final = 5  # digits: a period of a day
+_MAX_DIGITS: Final = 10  # of the 31 bits that RFC 4226 takes from the hash
+_MAX_NUMBER_LENGTH: Final = 5  # digits: a period of a day
 _STEAM: Final = "23456789BCDFGHJKMNPQRTVWXY"
 _STEAM_LENGTH: Final = 5
 _GROUP: Final = 4  # letters in each group of a setup key that is wrapped over several lines
@@ -99,8 +99,8 @@ class OneTimeCodes(NamedTuple):
         if name not in _HASHES:
             raise CorruptError("unsupported algorithm for one-time codes: expected SHA1, SHA256 or SHA512")
         length = _STEAM_LENGTH if kind == "steam" else _read_number(digits or "6")
-        if not 0 < length <= _MOST_DIGITS:
-            raise CorruptError(f"invalid length of one-time codes: expected 1 to {_MOST_DIGITS} digits")
+        if not 0 < length <= _MAX_DIGITS:
+            raise CorruptError(f"invalid length of one-time codes: expected 1 to {_MAX_DIGITS} digits")
         seconds = _read_number(period or "30")
         if not seconds:
             raise CorruptError("invalid period of one-time codes: expected a number of seconds")
@@ -216,4 +216,4 @@ def _read_setup_key(text: str) -> bytes:
 
 def _read_number(text: str) -> int:
     """A small whole number; 0 for any other text."""
-    return int(text) if text.isdecimal() and len(text) <= _LONGEST_NUMBER else 0
+    return int(text) if text.isdecimal() and len(text) <= _MAX_NUMBER_LENGTH else 0

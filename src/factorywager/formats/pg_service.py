@@ -6,8 +6,16 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import WITHOUT_MARK, Document, by_key, cannot_hold, joined, repeated, verified
-from .found import Found, ends_with
+from .document import (
+    REMOVE_BOM_HINT,
+    Document,
+    describe_duplicates,
+    group_by_key,
+    join_key_path,
+    make_unwritable_error,
+    verify_places,
+)
+from .found import FoundValue, path_ends_with
 
 name = "pg-service"
 
@@ -18,7 +26,7 @@ _SECRETS: Final = ("password", "sslpassword", "oauth_client_secret")
 
 def recognizes(file: str) -> bool:
     """``~/.pg_service.conf``, and ``pg_service.conf`` of the system."""
-    return ends_with(file, ".pg_service.conf", "pg_service.conf")
+    return path_ends_with(file, ".pg_service.conf", "pg_service.conf")
 
 
 class _Setting(NamedTuple):
@@ -27,38 +35,42 @@ class _Setting(NamedTuple):
     begin: int
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every setting, as ``service.setting``.
 
     Raises:
         CorruptError: libpq would refuse a line, or ignore it.
     """
     document = Document(raw, file)
-    founds = [_found(document, settings) for settings in by_key(_settings(document), lambda one: one.key).values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [
+        _make_found(document, settings) for settings in group_by_key(_settings(document), lambda one: one.key).values()
+    ]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    settings = by_key(_settings(Document(raw, file)), lambda one: one.key)
+    settings = group_by_key(_settings(Document(raw, file)), lambda one: one.key)
     return {key: every[0].value for key, every in settings.items()}
 
 
-def _found(document: Document, settings: list[_Setting]) -> Found:
+def _make_found(document: Document, settings: list[_Setting]) -> FoundValue:
     first = settings[0]
     same = [one for one in settings if one.value == first.value]
     places = tuple(document.place(one.begin, one.begin + len(one.value), _write) for one in same)
     numbers = (document.line(one.begin) for one in settings)
-    remarks = repeated(numbers, "the first one is used", alike=len(same) == len(settings))
+    remarks = describe_duplicates(numbers, "the first one is used", alike=len(same) == len(settings))
     is_secret = first.key.endswith(tuple(f".{one}" for one in _SECRETS)) or None
     others = tuple(one.value for one in settings if one.value != first.value)
-    return Found(first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, others=others)
+    return FoundValue(
+        first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, others=others
+    )
 
 
 def _settings(document: Document) -> Iterator[_Setting]:
-    if document.is_marked:
-        document.refuse(0, "the file starts with a byte-order mark, which libpq rejects", WITHOUT_MARK)
-    document.need_lines()
+    if document.has_bom:
+        document.reject(0, "the file starts with a byte-order mark, which libpq rejects", REMOVE_BOM_HINT)
+    document.reject_cr_line_endings()
     service: str | None = None
     seen: set[str] = set()
     for line in _LINE.finditer(document.text):
@@ -68,22 +80,22 @@ def _settings(document: Document) -> Iterator[_Setting]:
         if text.startswith("["):
             service = text[1:].partition("]")[0]
             if service in seen:
-                document.refuse(line.start(), "duplicate service (libpq reads only the first one)")
+                document.reject(line.start(), "duplicate service (libpq reads only the first one)")
             seen.add(service)
             continue
         setting, equals, value = text.partition("=")
         if service is None or not equals or setting != setting.strip(_SPACE):
-            document.refuse(
+            document.reject(
                 line.start(),
                 "expected name=value inside a [service] section",
                 "fix the line; libpq does not allow a space before =",
             )
         begin = line.start() + line[0].index(text) + len(setting) + 1
-        yield _Setting(joined((service, setting)), value, begin)
+        yield _Setting(join_key_path((service, setting)), value, begin)
 
 
 def _write(text: str) -> bytes:
     """Write a value; raise an `ArgumentValueError` for a line break, or white space at its end."""
     if "\n" in text or text != text.rstrip(_SPACE):
-        raise cannot_hold("pg_service.conf", "with a newline or trailing whitespace")
+        raise make_unwritable_error("pg_service.conf", "with a newline or trailing whitespace")
     return text.encode()

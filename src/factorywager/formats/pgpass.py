@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import WITHOUT_MARK, Document, by_key, cannot_hold, repeated, verified
-from .found import Found, ends_with
+from .document import REMOVE_BOM_HINT, Document, describe_duplicates, group_by_key, make_unwritable_error, verify_places
+from .found import FoundValue, path_ends_with
 
 name = "pgpass"
 
@@ -20,7 +20,7 @@ _FIRST: Final = "the first one is used"
 
 def recognizes(file: str) -> bool:
     """``.pgpass``, and ``pgpass.conf`` on Windows."""
-    return ends_with(file, ".pgpass", "pgpass.conf")
+    return path_ends_with(file, ".pgpass", "pgpass.conf")
 
 
 class _Line(NamedTuple):
@@ -30,38 +30,44 @@ class _Line(NamedTuple):
     end: int
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every password, as ``host:port:database:user``.
 
     Raises:
         CorruptError: a line does not have five fields; libpq ignores it, or reads only a part of its password.
     """
     document = Document(raw, file)
-    founds = [_found(document, lines) for lines in by_key(_lines(document), lambda line: line.account).values()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = [
+        _make_found(document, lines) for lines in group_by_key(_lines(document), lambda line: line.account).values()
+    ]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    lines = by_key(_lines(Document(raw, file)), lambda line: line.account)
+    lines = group_by_key(_lines(Document(raw, file)), lambda line: line.account)
     return {account: every[0].password for account, every in lines.items()}
 
 
-def _found(document: Document, lines: list[_Line]) -> Found:
+def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     first = lines[0]
     places = tuple(document.place(line.begin, line.end, _write) for line in lines if line.password == first.password)
     numbers = (document.line(line.begin) for line in lines)
-    remarks = repeated(numbers, _FIRST, alike=len(places) == len(lines))
+    remarks = describe_duplicates(numbers, _FIRST, alike=len(places) == len(lines))
     others = tuple(line.password for line in lines if line.password != first.password)
-    return Found(first.account, first.password, document.line(first.begin), places, remarks, secret=True, others=others)
+    return FoundValue(
+        first.account, first.password, document.line(first.begin), places, remarks, secret=True, others=others
+    )
 
 
 def _lines(document: Document) -> Iterator[_Line]:
-    if document.is_marked:
-        document.refuse(
-            0, "the file starts with a byte-order mark, which libpq reads as part of the first host name", WITHOUT_MARK
+    if document.has_bom:
+        document.reject(
+            0,
+            "the file starts with a byte-order mark, which libpq reads as part of the first host name",
+            REMOVE_BOM_HINT,
         )
-    document.need_lines()
+    document.reject_cr_line_endings()
     for line in _LINE.finditer(document.text):
         text = line[0].rstrip("\r")  # as libpq does
         if not text.strip() or text.startswith("#"):
@@ -69,7 +75,7 @@ def _lines(document: Document) -> Iterator[_Line]:
         fields = _ACCOUNT.fullmatch(text)
         if fields is None:
             hint = "escape each colon or backslash inside a field with a backslash"
-            document.refuse(line.start(), "expected host:port:database:user:password", hint)
+            document.reject(line.start(), "expected host:port:database:user:password", hint)
         begin, end = (line.start() + at for at in fields.span("password"))
         yield _Line(fields["account"], _ESCAPE.sub(r"\1", fields["password"]), begin, end)
 
@@ -77,5 +83,5 @@ def _lines(document: Document) -> Iterator[_Line]:
 def _write(text: str) -> bytes:
     """Write a password; raise an `ArgumentValueError` for a line break."""
     if "\n" in text or text.endswith("\r"):
-        raise cannot_hold("a .pgpass file", "containing a newline")
+        raise make_unwritable_error("a .pgpass file", "containing a newline")
     return re.sub(r"([\\:])", r"\\\1", text).encode()

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from ..errors import CorruptError
-from .document import Document, cannot_hold, joined, verified, without_places
-from .found import Found
+from .document import Document, join_key_path, make_unwritable_error, verify_places, without_places
+from .found import FoundValue
 
 name = "rawconfig"
 
@@ -26,7 +26,7 @@ def recognizes(file: str) -> bool:
     return False
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every option of every section, as ``section.option``; options in lower case, as the tools see them.
 
     Raises:
@@ -36,12 +36,12 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     values = _values(document)
     founds = []
     for option in _options(document.text):
-        key = joined((option.section, option.name))
+        key = join_key_path((option.section, option.name))
         if key in values:
             place = document.place(option.begin, option.end, _writer(option.indent))
-            found = Found(key, values[key], document.line(option.begin), (place,))
+            found = FoundValue(key, values[key], document.line(option.begin), (place,))
             founds.append(without_places(found) if option.commented else found)
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -62,17 +62,19 @@ def _values(document: Document) -> dict[str, str]:
         # text files are opened with universal newlines
         parser.read_string(document.text.replace("\r\n", "\n").replace("\r", "\n"))
     except configparser.DuplicateOptionError as error:
-        document.refuse_line(error.lineno or 1, "duplicate option in this section")
+        document.reject_line(error.lineno or 1, "duplicate option in this section")
     except configparser.DuplicateSectionError as error:
-        document.refuse_line(error.lineno or 1, "duplicate section")
+        document.reject_line(error.lineno or 1, "duplicate section")
     except configparser.MissingSectionHeaderError as error:
-        document.refuse_line(error.lineno, "expected a [section] header before this line")
+        document.reject_line(error.lineno, "expected a [section] header before this line")
     except configparser.ParsingError as error:
-        document.misread(error.errors[0][0] if error.errors else 1, "expected name = value")
+        document.reject_syntax(error.errors[0][0] if error.errors else 1, "expected name = value")
     except (configparser.Error, AttributeError):  # CPython 3.11 to 3.13 raise the latter
         raise CorruptError(f"{document.file}: not a valid INI file") from None
     return {
-        joined((section, option)): value for section in parser.sections() for option, value in parser.items(section)
+        join_key_path((section, option)): value
+        for section in parser.sections()
+        for option, value in parser.items(section)
     }
 
 
@@ -122,10 +124,10 @@ def _options(text: str) -> Iterator[_Option]:
 
 
 def _writer(indent: str) -> Callable[[str], bytes]:
-    return lambda text: _written(text, indent).encode()
+    return lambda text: _format_value(text, indent).encode()
 
 
-def _written(text: str, indent: str) -> str:
+def _format_value(text: str, indent: str) -> str:
     """The value, with further lines indented deeper than the first, so that they are part of the value.
 
     Raises:
@@ -141,5 +143,5 @@ def _written(text: str, indent: str) -> str:
     except (configparser.Error, AttributeError):
         same = False
     if not same:
-        raise cannot_hold("an INI file", "with blank lines, comment lines, or spaces around a line")
+        raise make_unwritable_error("an INI file", "with blank lines, comment lines, or spaces around a line")
     return written

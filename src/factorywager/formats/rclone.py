@@ -14,7 +14,7 @@ from typing import Final
 
 from . import rawconfig
 from .document import Document
-from .found import Found, Slot, ends_with
+from .found import FoundValue, Slot, path_ends_with
 
 name = "rclone"
 
@@ -27,16 +27,16 @@ _OBSCURED: Final = frozenset(
         "plex_password",
     }
 )
-_OF_TYPES: Final = {"api_key": "filen", "secret": "netstorage"}  # others have them as they are
+_OBSCURED_BY_TYPE: Final = {"api_key": "filen", "secret": "netstorage"}  # others have them as they are
 _ENCRYPTED: Final = "RCLONE_ENCRYPT_V"
 
 
 def recognizes(file: str) -> bool:
     """``rclone.conf``, and the hidden file of earlier versions."""
-    return ends_with(file, "rclone.conf", ".rclone.conf")
+    return path_ends_with(file, "rclone.conf", ".rclone.conf")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every option as ``REMOTE.option``, the passwords as rclone sends them.
 
     Raises:
@@ -45,7 +45,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     _check(raw, file)
     founds = rawconfig.read(raw, file, environment)
     values = {found.key: found.value for found in founds}
-    return [_revealed(found) if _is_obscured(found.key, values) else found for found in founds]
+    return [_reveal_found(found) if _is_obscured(found.key, values) else found for found in founds]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -58,16 +58,18 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 def _check(raw: bytes, file: str) -> None:
     if _ENCRYPTED.encode() in raw:
         hint = "decrypt it with rclone: rclone config show | fw migrate --format rclone -"
-        Document(raw, file).refuse(0, "cannot read an encrypted rclone configuration", hint)
+        Document(raw, file).reject(0, "cannot read an encrypted rclone configuration", hint)
 
 
 def _is_obscured(key: str, values: Mapping[str, str]) -> bool:
     remote, _, option = key.rpartition(".")
-    return option in _OBSCURED or (option in _OF_TYPES and values.get(f"{remote}.type") == _OF_TYPES[option])
+    return option in _OBSCURED or (
+        option in _OBSCURED_BY_TYPE and values.get(f"{remote}.type") == _OBSCURED_BY_TYPE[option]
+    )
 
 
-def _revealed(found: Found) -> Found:
-    places = tuple(Slot(place.begin, place.end, _obscuring(place.write)) for place in found.places)
+def _reveal_found(found: FoundValue) -> FoundValue:
+    places = tuple(Slot(place.begin, place.end, _make_obscuring_writer(place.write)) for place in found.places)
     return found._replace(value=_reveal(found.value), places=places, secret=True)
 
 
@@ -80,7 +82,7 @@ def _reveal(written: str) -> str:
         return written
 
 
-def _obscuring(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
+def _make_obscuring_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     """Writes a text as rclone does, which begins with random bytes; here they are the same for the same text."""
 
     def written(text: str) -> bytes:

@@ -15,8 +15,8 @@ from ..errors import ArgumentValueError, CorruptError
 from ..model.shell import redirect_input
 from . import authenticator, csv, keepass, registry
 from .document import Document
-from .json_text import parsed
-from .nested import a_dict, a_text
+from .json_text import parse_json
+from .nested import get_dict, get_str
 
 if TYPE_CHECKING:
     from .found import Format
@@ -34,7 +34,7 @@ _WHOLE: Final = {
 }
 _COMMENTS: Final = re.compile(r"(?m)^[ \t]*#.*$")
 _ONE_VALUE: Final = re.compile(r"[^\s=:\[\]{}<>]{4,}=*")  # as in ~/.vault_pass
-_OTHERS: Final = {
+_UNSUPPORTED_EXTENSIONS: Final = {
     # java.util.Properties: `#` begins no comment within a line, and quotes are text
     "properties": "Java .properties files are not supported",
     **dict.fromkeys(("tf", "tfvars", "hcl"), "Terraform and other HCL files are not supported"),
@@ -51,7 +51,7 @@ _OTHERS: Final = {
 _INSTEAD: Final = f"{_ONE_BY_ONE}, then pass them to your app as variables with `fw run -- COMMAND`"
 # One of these is in the file of such a tool.
 _SPECIAL: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
-_OF_AUTHENTICATORS: Final = re.compile(rb'"(?:[Ss]ecret|entry_type|slots|servicesEncrypted|kdfParams|salt)"')
+_AUTHENTICATOR_KEYS: Final = re.compile(rb'"(?:[Ss]ecret|entry_type|slots|servicesEncrypted|kdfParams|salt)"')
 _ASSIGNMENT: Final = re.compile(r"[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<space>[ \t]*)=")
 _SHELL: Final = re.compile(r"#!\s*/\S*?(?:/env\s+(?:-\S+\s+)?|/)(?:ba|da|k|z|)sh\b")
 _EXPORT: Final = re.compile(r"export[ \t]+[A-Za-z_][A-Za-z0-9_]*=")
@@ -67,7 +67,7 @@ _NETRC: Final = re.compile(r"(?:machine\s+\S+|default|macdef\s+\S+)(?:\s|\Z)")
 _YAML_PAIR: Final = re.compile(r"(?:-[ \t]+)?(?::?[A-Za-z_][A-Za-z0-9_./-]*|\"[^\"\n]+\"|'[^'\n]+'):(?:[ \t]|\Z)")
 
 
-def recognized(raw: bytes, file: str) -> Format:
+def detect_format(raw: bytes, file: str) -> Format:
     """The format of a file.
 
     Raises:
@@ -78,7 +78,7 @@ def recognized(raw: bytes, file: str) -> Format:
     if form is not None:
         if form.name == csv.name and raw.strip() and _has_assignments(raw, file):
             return registry.by_name("dotenv")  # AWS calls the keys of an account rootkey.csv
-        return _special(raw, file) or form if form.name in ("json", "yaml") else form
+        return _detect_tool_format(raw, file) or form if form.name in ("json", "yaml") else form
     if (signed := _match_signature(raw)) is not None:
         return registry.by_name(signed)
     if not raw.strip():
@@ -86,11 +86,11 @@ def recognized(raw: bytes, file: str) -> Format:
     document = Document(raw, file)
     if (whole := next((what for sign, what in _WHOLE.items() if sign.match(document.text)), None)) is not None:
         raise ArgumentValueError(f"{file}: expected named values, found {whole}", hint=_WHOLE_HINT)
-    if (unread := _OTHERS.get(file.lower().rpartition(".")[2])) is not None:
+    if (unread := _UNSUPPORTED_EXTENSIONS.get(file.lower().rpartition(".")[2])) is not None:
         raise ArgumentValueError(f"{file}: {unread}", hint=_INSTEAD)
     if _ONE_VALUE.fullmatch(_COMMENTS.sub("", document.text).strip()):
         raise ArgumentValueError(f"{file}: expected named values, found a single value", hint=_WHOLE_HINT)
-    names = _likely(document)
+    names = _guess_formats(document)
     if len(names) == 1:
         return registry.by_name(names[0])
     if not names:
@@ -114,15 +114,15 @@ def _match_signature(raw: bytes) -> str | None:
     return authenticator.name if is_urls else None
 
 
-def _special(raw: bytes, file: str) -> Format | None:
+def _detect_tool_format(raw: bytes, file: str) -> Format | None:
     """The format of the file's tool, if the content shows it and the name shows only JSON or YAML."""
-    if not any(mark in raw for mark in _SPECIAL) and not _OF_AUTHENTICATORS.search(raw):
+    if not any(mark in raw for mark in _SPECIAL) and not _AUTHENTICATOR_KEYS.search(raw):
         return None
     try:
         document = Document(raw, file)
     except CorruptError:
         return None
-    name = _of_json(document) if document.text.lstrip()[:1] in ("{", "[") else _of_yaml(document)
+    name = _detect_json_format(document) if document.text.lstrip()[:1] in ("{", "[") else _detect_yaml_format(document)
     return registry.by_name(name) if name in ("docker", "bitwarden", "kube", "authenticator") else None
 
 
@@ -135,13 +135,13 @@ def _has_assignments(raw: bytes, file: str) -> bool:
     return not csv.has_header(document.text) and _is_dotenv(document)
 
 
-def _likely(document: Document) -> list[str]:
+def _guess_formats(document: Document) -> list[str]:
     """The formats that a text looks like."""
     text = document.text
     lines = [line.strip() for line in text.splitlines() if line.strip() and line.strip()[0] not in "#;"]
     if not lines:
         return []
-    if text.lstrip()[:1] in "{[" and (name := _of_json(document)) is not None:
+    if text.lstrip()[:1] in "{[" and (name := _detect_json_format(document)) is not None:
         return [name]
     begins = "shell" if _SHELL.match(text) else "netrc" if _NETRC.match(lines[0]) else None
     if begins is not None or authenticator.is_url_list(lines):
@@ -151,10 +151,10 @@ def _likely(document: Document) -> list[str]:
             return [name]
     if csv.has_header(text) and len(lines) > 1:
         return ["csv"]
-    return list(_of_lines(document, lines))
+    return list(_guess_line_formats(document, lines))
 
 
-def _of_lines(document: Document, lines: list[str]) -> Iterator[str]:
+def _guess_line_formats(document: Document, lines: list[str]) -> Iterator[str]:
     raw, file = document.text.encode(), document.file
     if any(_REGISTRY.match(line) for line in lines):
         yield "npmrc"
@@ -181,7 +181,7 @@ def _of_lines(document: Document, lines: list[str]) -> Iterator[str]:
     if (
         any(map(_YAML_PAIR.match, lines))
         and not any(map(_SECTION.fullmatch, lines))
-        and (name := _of_yaml(document)) is not None
+        and (name := _detect_yaml_format(document)) is not None
     ):
         yield name
     if _ASSIGNMENT.match(lines[0]) and _values("toml", raw, file):
@@ -190,10 +190,10 @@ def _of_lines(document: Document, lines: list[str]) -> Iterator[str]:
 
 def _is_dotenv(document: Document) -> bool:
     """Whether every line assigns a value, and none asks a shell for it."""
-    from .dotenv import assignments
+    from .dotenv import iter_assignments
 
     try:
-        every = list(assignments(document))
+        every = list(iter_assignments(document))
     except CorruptError:
         return False
     return bool(every) and all(_ASSIGNMENT.match(one) and not _SUBSTITUTION.search(one) for one in every)
@@ -213,27 +213,27 @@ def _values(name: str, raw: bytes, file: str) -> dict[str, str]:
         return {}
 
 
-def _of_json(document: Document) -> str | None:
+def _detect_json_format(document: Document) -> str | None:
     try:
-        root, _ = parsed(document)
+        root, _ = parse_json(document)
     except CorruptError:
         return None
     if not isinstance(root, (dict, list)):
         return None
-    if isinstance(root, dict) and (a_dict(root, "auths") or a_dict(root, "credHelpers")):
+    if isinstance(root, dict) and (get_dict(root, "auths") or get_dict(root, "credHelpers")):
         return "docker"
     if isinstance(root, dict) and "encrypted" in root and ("items" in root or "data" in root):
         return "bitwarden"
-    if isinstance(root, list) and all(a_dict(item, "login") or a_text(item, "object") == "item" for item in root):
+    if isinstance(root, list) and all(get_dict(item, "login") or get_str(item, "object") == "item" for item in root):
         return "bitwarden" if root else "json"
     return "kube" if _is_kubeconfig(root) else authenticator.name if authenticator.is_export(root) else "json"
 
 
-def _of_yaml(document: Document) -> str | None:
-    from .yaml import leaves
+def _detect_yaml_format(document: Document) -> str | None:
+    from .yaml import read_leaves
 
     try:
-        paths = {leaf.path: leaf.value for leaf in leaves(document)}
+        paths = {leaf.path: leaf.value for leaf in read_leaves(document)}
     except CorruptError:
         return None
     members = {path[0] for path in paths if path}

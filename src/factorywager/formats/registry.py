@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import ArgumentValueError, CorruptError
 from . import csv, sops
-from .found import ends_with
-from .names import concealed, shown
-from .table import read_row, written_row
+from .found import path_ends_with
+from .names import make_display_keys, redact_keys
+from .table import format_row, read_row
 
 if TYPE_CHECKING:
     from . import (  # noqa: F401 - as in `stores.provider`
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
         toml,
         yaml,
     )
-    from .found import Format, Found
+    from .found import Format, FoundValue
 
 
 class ToolFile:
@@ -48,7 +48,7 @@ class ToolFile:
     Args:
         name: the format's name.
         general: the name of the general format.
-        paths: the ends of the file's path; see `ends_with`.
+        paths: the ends of the file's path; see `path_ends_with`.
         secrets: the last parts of the keys whose values the tool knows to be secret.
         logins: a regular expression for such keys as a whole.
     """
@@ -64,9 +64,9 @@ class ToolFile:
 
     def recognizes(self, file: str) -> bool:
         """Whether a path ends in one of the tool's."""
-        return ends_with(file, *self._paths)
+        return path_ends_with(file, *self._paths)
 
-    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See the general format's ``read``."""
         founds = _module(self._general).read(raw, file, environment)
         return [found._replace(secret=True) if self._is_secret(found.key) else found for found in founds]
@@ -79,7 +79,7 @@ class ToolFile:
         return key.endswith(self._secrets) or self._logins.fullmatch(key) is not None
 
 
-class Discreet:
+class KeyRedactingFormat:
     """Wraps a format to redact secret-looking parts of its keys (`names`), and to pin the values of sops files."""
 
     def __init__(self, form: Format) -> None:
@@ -90,7 +90,7 @@ class Discreet:
         """See `Format.recognizes`."""
         return self._form.recognizes(file)
 
-    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See `Format.read`.
 
         Raises:
@@ -107,17 +107,17 @@ class Discreet:
             founds = sops.pin_values(founds)
         return [
             found._replace(remarks=(*found.remarks, _INVISIBLE)) if _ODD.search(found.value) else found
-            for found in concealed(founds)
+            for found in redact_keys(founds)
         ]
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
         """See `Format.read_values`."""
         values = self._form.read_values(raw, file, environment)
-        names = shown(values)
+        names = make_display_keys(values)
         return {names[key]: value for key, value in values.items()}
 
 
-class ChosenFormat:
+class SelectedFieldsFormat:
     """A format whose secrets the user has named, by the names of columns or fields.
 
     Args:
@@ -136,7 +136,7 @@ class ChosenFormat:
         """See `Format.recognizes`."""
         return self._form.recognizes(file)
 
-    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See `Format.read`.
 
         Raises:
@@ -152,24 +152,24 @@ class ChosenFormat:
         """See `Format.read_values`."""
         return self._form.read_values(raw, file, environment)
 
-    def _has(self, found: Found) -> bool:
+    def _has(self, found: FoundValue) -> bool:
         last = _LAST.search(found.key)
         names = (found.key, found.beside or "", last[0].strip('"') if last else "")
         return not self._names.isdisjoint(map(str.casefold, names))
 
 
-class ChosenTable:
+class SelectedColumnsFormat:
     """A table whose columns with passwords the user has named; its name is ``csv:`` and these, as a line of CSV."""
 
     def __init__(self, names: Sequence[str]) -> None:
         self._names = tuple(map(str.casefold, names))
-        self.name = _TABLE + written_row(names)
+        self.name = _TABLE + format_row(names)
 
     def recognizes(self, file: str) -> bool:
         """No file: the user names the columns."""
         return False
 
-    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See `csv.read`."""
         return csv.read(raw, file, environment, self._names)
 
@@ -233,7 +233,7 @@ def by_name(name: str) -> Format:
         ArgumentValueError: there is none.
     """
     if name.startswith(_TABLE):
-        return Discreet(ChosenTable(read_row(name.removeprefix(_TABLE))))
+        return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_TABLE))))
     form = _FORMATS.get(name)
     if form is None:
         from ..model.suggestions import suggest_name
@@ -241,17 +241,17 @@ def by_name(name: str) -> Format:
         near = suggest_name(name, NAMES)
         hint = f"{f'did you mean {near}? Use' if near else 'use'} one of: {', '.join(NAMES)}"
         raise ArgumentValueError(f"unknown format {name!r}", hint=hint)
-    return Discreet(_module(form) if isinstance(form, str) else form)
+    return KeyRedactingFormat(_module(form) if isinstance(form, str) else form)
 
 
-def chosen(form: Format, names: Sequence[str]) -> Format:
+def with_secret_fields(form: Format, names: Sequence[str]) -> Format:
     """The same format, with secrets in the columns or fields that the user has named.
 
     .. versionadded:: 1.4
     """
     if not names:
         return form
-    return by_name(_TABLE + written_row(names)) if form.name == csv.name else ChosenFormat(form, names)
+    return by_name(_TABLE + format_row(names)) if form.name == csv.name else SelectedFieldsFormat(form, names)
 
 
 def _module(name: str) -> Format:

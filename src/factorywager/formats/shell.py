@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import DEEPEST, MOST_VALUES, Document, by_key, repeated, verified
-from .found import Found, ValueOrigin
+from .document import MAX_DEPTH, MAX_VALUES, Document, describe_duplicates, group_by_key, verify_places
+from .found import FoundValue, ValueOrigin
 
 name = "shell"
 
@@ -45,7 +45,7 @@ _SAFE: Final = re.compile(r"[A-Za-z0-9_./:@%+,-]*")
 _BEFORE_COMMANDS: Final = {"then", "do", "else", "elif", "if", "while", "until", "{", "!", "time"}
 _SETTERS: Final = {"export", "declare", "typeset", "readonly", "local"}
 
-_MADE: Final = ValueOrigin("computed by the shell when the script runs", outside=False)
+_COMPUTED: Final = ValueOrigin("computed by the shell when the script runs", outside=False)
 _HINT: Final = "source the script, then read its variables from the environment: fw migrate --from-env --only NAME"
 
 
@@ -66,7 +66,7 @@ class _Word(NamedTuple):
     is_made: bool = False  # by the shell, at least a part of it
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """All variables, in the order of their first assignments; if there are several, the last one counts.
 
     Raises:
@@ -74,9 +74,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     """
     document = Document(raw, file)
     used = set(_USED.findall(document.text))
-    words = by_key(_assignments(document), lambda word: word.variable)
-    founds = [_found(document, every, is_used=variable in used) for variable, every in words.items()]
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    words = group_by_key(_assignments(document), lambda word: word.variable)
+    founds = [_make_found(document, every, is_used=variable in used) for variable, every in words.items()]
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -84,11 +84,11 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {word.variable: word.value for word in _assignments(Document(raw, file))}
 
 
-def _found(document: Document, every: list[_Word], *, is_used: bool) -> Found:
+def _make_found(document: Document, every: list[_Word], *, is_used: bool) -> FoundValue:
     last = every[-1]
     same = [word for word in every if word.value == last.value]
     lines = (document.line(word.begin) for word in every)
-    remarks = [*repeated(lines, "the last assignment that runs is used", alike=len(same) == len(every))]
+    remarks = [*describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(every))]
     if is_used and not last.is_made:
         remarks.append("the script also reads this variable, and will get the replacement if you change the file")
     if document.text.startswith("\r", last.end):
@@ -97,13 +97,13 @@ def _found(document: Document, every: list[_Word], *, is_used: bool) -> Found:
         )
     if "\r" in last.value and not last.is_made:
         remarks.append("the shell reads a carriage return as part of this value; save the file with Unix line endings")
-    return Found(
+    return FoundValue(
         last.variable,
         last.value,
         document.line(last.value_begin),
         () if last.is_made else tuple(document.place(word.value_begin, word.end, _write) for word in same),
         tuple(remarks),
-        origin=_MADE if last.is_made else None,
+        origin=_COMPUTED if last.is_made else None,
         others=tuple(word.value for word in every if word.value != last.value),
     )
 
@@ -116,7 +116,7 @@ def _write(text: str) -> bytes:
 
 def _assignments(document: Document) -> Iterator[_Word]:
     """The words that set a variable of the script, and not only of one command."""
-    document.need_lines()
+    document.reject_cr_line_endings()
     count = 0
     for words in _Script(document).commands():
         rest = list(words)
@@ -128,8 +128,8 @@ def _assignments(document: Document) -> Iterator[_Word]:
             continue
         yield from rest
         count += len(rest)
-        if count > MOST_VALUES:
-            document.refuse(0, f"too many values (the limit is {MOST_VALUES:,})")
+        if count > MAX_VALUES:
+            document.reject(0, f"too many values (the limit is {MAX_VALUES:,})")
 
 
 class _Script:
@@ -149,14 +149,14 @@ class _Script:
             if blank is not None:
                 at = blank.end()
             elif not words and text.startswith("((", at):  # arithmetic, in which << is no here-document
-                at = self._nested(at + 1, ")")
+                at = self._skip_brackets(at + 1, ")")
             elif (redirection := _REDIRECTION.match(text, at)) is not None:
                 redirected, at = redirection[1], redirection.end()
             elif (end := _END.match(text, at)) is not None:
                 yield words
                 words, redirected, at = [], "", end.end()
                 if end[0] == "\n":
-                    at = self._after(documents, at)
+                    at = self._skip_here_documents(documents, at)
                     documents = []
             else:
                 word = self._word(at)
@@ -168,7 +168,7 @@ class _Script:
                 redirected = ""
         yield words
 
-    def _after(self, documents: list[tuple[str, bool]], at: int) -> int:
+    def _skip_here_documents(self, documents: list[tuple[str, bool]], at: int) -> int:
         """The end of the here-documents that begin here."""
         for last, tabs in documents:
             before = r"\t*" if tabs else ""
@@ -181,7 +181,7 @@ class _Script:
         begin = at if assignment is None else assignment.end()
         end, value, is_made = self._value(begin)
         if assignment is None and (listed := _LIST.match(self._text, at)) is not None:
-            begin, end = listed.end(), self._nested(listed.end(), ")")
+            begin, end = listed.end(), self._skip_brackets(listed.end(), ")")
             return _Word(at, end, listed[1], self._text[begin : end - 1], begin, is_made=True)
         if assignment is None:
             return _Word(at, max(end, at + 1))
@@ -204,10 +204,10 @@ class _Script:
                 parts.append(text[at + 1 : after].lstrip("\r\n") if after <= len(text) else mark)
                 after = min(after, len(text))
             elif mark == "'":
-                after = self._quoted(at, mark)
+                after = self._skip_quoted(at, mark)
                 parts.append(text[at + 1 : after - 1])
             elif mark == '"':
-                after, inside, made = self._double(at)
+                after, inside, made = self._read_double_quoted(at)
                 parts.append(inside)
                 is_made |= made
             elif mark == "~":
@@ -217,20 +217,20 @@ class _Script:
                 is_made |= _BRACES.match(text, at) is not None
                 parts.append(mark)
             else:
-                after = self._expanded(at)
+                after = self._skip_substitution(at)
                 is_made |= after > at + 1
                 parts.append(text[at:after])
             at = after
         return at, "".join(parts), is_made
 
-    def _double(self, at: int) -> tuple[int, str, bool]:
+    def _read_double_quoted(self, at: int) -> tuple[int, str, bool]:
         """The same for a text between double quotes."""
         text, opened, parts, is_made = self._text, at, list[str](), False
         at += 1
         while True:
             plain = _IN_DOUBLE.match(text, at)
             if at >= len(text):
-                self._document.refuse(opened, "unclosed quote", _HINT)
+                self._document.reject(opened, "unclosed quote", _HINT)
             elif plain is not None:
                 parts.append(plain[0])
                 at = plain.end()
@@ -241,35 +241,35 @@ class _Script:
                 parts.append("" if escaped == "\n" else escaped if escaped in '$`"\\' else f"\\{escaped}")
                 at += 2
             else:
-                after = self._expanded(at, in_double=True)
+                after = self._skip_substitution(at, in_double=True)
                 is_made |= after > at + 1
                 parts.append(text[at:after])
                 at = after
 
-    def _expanded(self, at: int, *, in_double: bool = False) -> int:
+    def _skip_substitution(self, at: int, *, in_double: bool = False) -> int:
         """The end of a substitution: ``$NAME``, ``${…}``, ``$(…)``, ``$'…'``; a lone ``$`` is text."""
         text = self._text
         if text[at] == "`":
-            return self._quoted(at, "`")
+            return self._skip_quoted(at, "`")
         following = text[at + 1 : at + 2]
         if following == "(":
-            return self._nested(at + 2, ")")
+            return self._skip_brackets(at + 2, ")")
         if following == "{":
-            return self._nested(at + 2, "}", in_double=in_double)
+            return self._skip_brackets(at + 2, "}", in_double=in_double)
         if following == "'" and not in_double:
-            return self._quoted(at, "$'")
+            return self._skip_quoted(at, "$'")
         if following == '"' and not in_double:
-            return self._double(at + 1)[0]
+            return self._read_double_quoted(at + 1)[0]
         parameter = _PARAMETER.match(text, at)
         return at + 1 if parameter is None else parameter.end()
 
-    def _quoted(self, at: int, mark: str) -> int:
+    def _skip_quoted(self, at: int, mark: str) -> int:
         found = _QUOTED[mark].match(self._text, at)
         if found is None:
-            self._document.refuse(at, "unclosed quote", _HINT)
+            self._document.reject(at, "unclosed quote", _HINT)
         return found.end()
 
-    def _nested(self, at: int, close: str, *, in_double: bool = False) -> int:
+    def _skip_brackets(self, at: int, close: str, *, in_double: bool = False) -> int:
         """The position after the bracket that closes this one.
 
         Args:
@@ -277,13 +277,13 @@ class _Script:
         """
         text, opened = self._text, at - 1
         self._depth += 1
-        if self._depth > DEEPEST:
-            self._document.refuse(opened, "expressions are nested too deeply")
+        if self._depth > MAX_DEPTH:
+            self._document.reject(opened, "expressions are nested too deeply")
         is_sum = text[at - 2 : at] == "(("  # in which << and # have other meanings
         while True:
             plain, mark = _IN_NESTED.match(text, at), text[at : at + 1]
             if not mark:
-                self._document.refuse(opened, "unclosed bracket", _HINT)
+                self._document.reject(opened, "unclosed bracket", _HINT)
             elif plain is not None:
                 at = plain.end()
             elif mark == close:
@@ -292,19 +292,19 @@ class _Script:
             elif mark == "\\":
                 at += 2
             elif mark == "'" and not in_double:
-                at = self._quoted(at, mark)
+                at = self._skip_quoted(at, mark)
             elif mark == '"':
-                at = self._double(at)[0]
+                at = self._read_double_quoted(at)[0]
             elif mark in "$`":
-                at = self._expanded(at, in_double=in_double)
+                at = self._skip_substitution(at, in_double=in_double)
             elif close == ")" and mark == "(":
-                at = self._nested(at + 1, ")")
+                at = self._skip_brackets(at + 1, ")")
             else:
-                at = at + 1 if close == "}" or is_sum else self._aside(at)
+                at = at + 1 if close == "}" or is_sum else self._skip_comment_or_here_document(at)
 
-    def _aside(self, at: int) -> int:
+    def _skip_comment_or_here_document(self, at: int) -> int:
         """The position after a comment, a here-document, or this character."""
         comment, here = _COMMENT.match(self._text, at), _HERE.match(self._text, at)
         if here is not None:
-            return self._after([(here[1], True)], here.end())
+            return self._skip_here_documents([(here[1], True)], here.end())
         return at + 1 if comment is None else comment.end()

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .found import Found, ValueOrigin
+from .found import FoundValue, ValueOrigin
 
 ENCRYPTED: Final = "the file is encrypted with sops"
 
@@ -29,7 +29,7 @@ def is_encrypted(raw: bytes) -> bool:
     return b"ENC[AES256_GCM," in raw and _MAC.search(raw) is not None
 
 
-def pin_values(founds: Sequence[Found]) -> list[Found]:
+def pin_values(founds: Sequence[FoundValue]) -> list[FoundValue]:
     """Mark all values of an encrypted file as ones that must stay.  A secret in plaintext is still reported."""
     return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in founds]
 
@@ -73,7 +73,7 @@ def read_dotenv(plain: bytes, file: str) -> dict[str, str]:
     return {name: value.replace("\\n", "\n") for name, _, value in lines}
 
 
-def flag_ambiguous(raw: bytes, founds: Sequence[Found]) -> list[Found]:
+def flag_ambiguous(raw: bytes, founds: Sequence[FoundValue]) -> list[FoundValue]:
     """Add a remark to the values of a piped dotenv file that sops means differently.  Nothing marks its output."""
     if b"\n\n" in raw:  # sops prints no empty lines
         return list(founds)

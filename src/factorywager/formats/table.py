@@ -15,7 +15,7 @@ from itertools import chain, islice, repeat
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..errors import CorruptError
-from .document import cannot_hold
+from .document import make_unwritable_error
 
 if TYPE_CHECKING:
     from .document import Document
@@ -27,7 +27,7 @@ _SEPARATOR: Final = re.compile(r"\s*\"?sep=(?P<delimiter>[^\r\n\"])\"?[^\S\r\n]*
 _PLAIN: Final = re.compile(r"[^\s\"',;\t|\\]+")
 _SPACED_QUOTE: Final = re.compile(r" +\"")
 _QUOTES_HINT: Final = "check for an unclosed quote, and double any quote inside a field"
-_MOST_ABOVE: Final = 10  # rows that are looked at for the names of the columns
+_MAX_PREVIEW_ROWS: Final = 10  # rows that are looked at for the names of the columns
 
 
 class Cell(NamedTuple):
@@ -69,7 +69,7 @@ class Layout(NamedTuple):
                 row = next(reader, None)
             except csv.Error:
                 line = document.line(self.begin) + (reader.line_num or 1) - 1
-                document.refuse_line(line, "invalid CSV", _QUOTES_HINT)
+                document.reject_line(line, "invalid CSV", _QUOTES_HINT)
             if row is None:
                 return rows
             spans = next(places, [])
@@ -91,9 +91,9 @@ class Layout(NamedTuple):
 
         def write(text: str) -> bytes:
             if "\n" in text or "\r" in text or text != text.strip():
-                raise cannot_hold("one line of a CSV field", "with a newline or surrounding spaces")
+                raise make_unwritable_error("one line of a CSV field", "with a newline or surrounding spaces")
             if not is_quoted and not _PLAIN.fullmatch(text):
-                raise cannot_hold("an unquoted field", "with spaces or separators")
+                raise make_unwritable_error("an unquoted field", "with spaces or separators")
             return (self._within_quotes(text) if is_quoted else text).encode()
 
         return write
@@ -107,7 +107,7 @@ class Layout(NamedTuple):
         if self.is_escaped:  # `csv` drops every backslash, and accepts text after a closing quote
             written = document.text[begin:end]
             if not end or document.text[end : end + 1] not in ("", "\r", "\n", self.delimiter):
-                document.refuse(begin, "invalid CSV", _QUOTES_HINT)
+                document.reject(begin, "invalid CSV", _QUOTES_HINT)
             return Cell(self.read(written[1:-1]) if written.startswith('"') else written, begin, end)
         if not self.is_spaced:
             return Cell(text, begin, end)
@@ -137,7 +137,7 @@ class Layout(NamedTuple):
             yield spans
 
 
-def written_row(fields: Sequence[str]) -> str:
+def format_row(fields: Sequence[str]) -> str:
     """A line of CSV."""
     return ",".join(Layout(",").write(field) for field in fields)
 
@@ -149,14 +149,14 @@ def read_row(line: str) -> list[str]:
     return next(csv.reader([line]), [])
 
 
-class Sketch(NamedTuple):
+class TablePreview(NamedTuple):
     """The notation and the first rows of a table, as one of the separators would divide it."""
 
     layout: Layout
     rows: Sequence[Sequence[str]]
 
 
-def sketches(text: str, *, tabs: bool = False) -> list[Sketch]:
+def preview_table(text: str, *, tabs: bool = False) -> list[TablePreview]:
     """The first rows of a table, by each separator that it may have; none of an empty table.
 
     Args:
@@ -165,7 +165,7 @@ def sketches(text: str, *, tabs: bool = False) -> list[Sketch]:
     line = _SEPARATOR.match(text)
     begin = line.end() if line else 0
     delimiters = (line["delimiter"],) if line else ("\t",) if tabs else DELIMITERS
-    made = [Sketch(Layout(mark, begin), _first_rows(text, Layout(mark, begin))) for mark in delimiters]
+    made = [TablePreview(Layout(mark, begin), _first_rows(text, Layout(mark, begin))) for mark in delimiters]
     return [each for each in made if each.rows]
 
 
@@ -175,11 +175,11 @@ def _first_rows(text: str, layout: Layout) -> list[list[str]]:
     rows: list[list[str]] = []
     reader = csv.reader(StringIO(text[layout.begin :], newline=""), delimiter=layout.delimiter, skipinitialspace=True)
     with suppress(csv.Error):  # the whole is read again, and refused there
-        rows.extend(islice(filter(None, reader), _MOST_ABOVE))
+        rows.extend(islice(filter(None, reader), _MAX_PREVIEW_ROWS))
     return rows
 
 
-def settled(document: Document, layout: Layout, head: int) -> tuple[Layout, list[list[Cell]]]:
+def resolve_layout(document: Document, layout: Layout, head: int) -> tuple[Layout, list[list[Cell]]]:
     """The layout with its spaces and quotes as the table has them, and the rows.
 
     Args:
@@ -200,13 +200,13 @@ def settled(document: Document, layout: Layout, head: int) -> tuple[Layout, list
             with suppress(CorruptError):
                 return way, way.rows(document)
         raise
-    if _is_typed(document, rows, head):
+    if _has_padding(document, rows, head):
         layout = layout._replace(is_spaced=True)
         rows = layout.rows(document)
     return layout, rows
 
 
-def _is_typed(document: Document, rows: Sequence[Sequence[Cell]], head: int) -> bool:
+def _has_padding(document: Document, rows: Sequence[Sequence[Cell]], head: int) -> bool:
     """Whether a space follows a separator in the row that names the columns, or stands before a quote."""
     names = rows[head] if head < len(rows) else ()
     if any(field.text.startswith(" ") and document.text[field.begin] == " " for field in names):

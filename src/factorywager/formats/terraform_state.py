@@ -11,22 +11,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from .document import Document, Path, joined
-from .found import Found
-from .json_text import parsed
-from .nested import a_dict, a_list
+from .document import Document, KeyPath, join_key_path
+from .found import FoundValue
+from .json_text import parse_json
+from .nested import get_dict, get_list
 
 _MARK: Final = '"lineage"'  # a member of every state
 _MEMBERS: Final = {"version", "serial", "lineage", "resources"}
 _TYPED: Final = {"value", "type"}  # an attribute that may be of any type is written with its type
 
 
-def read(document: Document, founds: list[Found]) -> list[Found]:
+def read(document: Document, founds: list[FoundValue]) -> list[FoundValue]:
     """The values of a JSON file; those of a state without their places, and with its marks."""
-    root = parsed(document)[0] if _MARK in document.text else None
+    root = parse_json(document)[0] if _MARK in document.text else None
     if not isinstance(root, dict) or not root.keys() >= _MEMBERS:
         return founds
-    begins = tuple({joined(path) for path in _sensitive(root)})
+    begins = tuple({join_key_path(path) for path in _list_sensitive_paths(root)})
     members = tuple(f"{begin}{sign}" for begin in begins for sign in ".[")
     return [
         found._replace(
@@ -36,21 +36,21 @@ def read(document: Document, founds: list[Found]) -> list[Found]:
     ]
 
 
-def _sensitive(root: dict[str, Any]) -> Iterator[Path]:
+def _list_sensitive_paths(root: dict[str, Any]) -> Iterator[KeyPath]:
     """The paths in `sensitive_attributes`, as in Terraform's internal/states/statefile/version4.go.
 
-    An output has its mark beside it, as `nested.described` knows it.
+    An output has its mark beside it, as `nested.find_field_labels` knows it.
     """
-    for at, resource in enumerate(a_list(root, "resources")):
-        for number, instance in enumerate(a_list(resource, "instances")):
-            for steps in a_list(instance, "sensitive_attributes"):
-                followed = _followed(a_dict(instance, "attributes"), steps if isinstance(steps, list) else [])
+    for at, resource in enumerate(get_list(root, "resources")):
+        for number, instance in enumerate(get_list(resource, "instances")):
+            for steps in get_list(instance, "sensitive_attributes"):
+                followed = _follow_steps(get_dict(instance, "attributes"), steps if isinstance(steps, list) else [])
                 yield ("resources", at, "instances", number, "attributes", *followed)
 
 
-def _followed(node: Any, steps: list[Any]) -> Path:
+def _follow_steps(node: Any, steps: list[Any]) -> KeyPath:
     """The path to an attribute, or to the set that it is in, whose elements have no numbers."""
-    path: Path = ()
+    path: KeyPath = ()
     for step in (*steps, None):
         if isinstance(node, dict) and node.keys() == _TYPED:
             path, node = (*path, "value"), node["value"]
@@ -63,7 +63,7 @@ def _followed(node: Any, steps: list[Any]) -> Path:
 
 
 def _member(node: Any, name: Any) -> str | int | None:
-    """The name or the number of a member; `parsed` has numbers as text."""
+    """The name or the number of a member; `parse_json` has numbers as text."""
     if not isinstance(name, str):
         return None
     if isinstance(node, list):

@@ -10,11 +10,19 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .document import Document, is_long, joined, verified
-from .found import Found
-from .nested import UNKNOWN, assigning, assignment, described, flattened, is_element, switched
+from .document import Document, is_long, join_key_path, verify_places
+from .found import FoundValue
+from .nested import (
+    UNKNOWN,
+    find_field_labels,
+    find_true_paths,
+    flatten_values,
+    is_element,
+    make_assignment_writer,
+    split_assignment,
+)
 from .toml_editing import write_string
-from .toml_text import TomlWalk, cause
+from .toml_text import TomlWalk, describe_toml_error
 
 name = "toml"
 
@@ -28,7 +36,7 @@ def recognizes(file: str) -> bool:
     return file.lower().endswith(".toml")
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text and number; numbers as Python writes them.
 
     Raises:
@@ -36,28 +44,30 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     """
     document = Document(raw, file)
     root = parse_document(document)
-    values = flattened(root, document)
+    values = flatten_values(root, document)
     founds = []
     leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_long(leaf.path)]
-    fields = described({leaf.path: values.get(joined(leaf.path), "") for leaf in leaves}, switched(root))
+    fields = find_field_labels(
+        {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}, find_true_paths(root)
+    )
     for leaf in leaves:
-        key = joined(leaf.path)
+        key = join_key_path(leaf.path)
         if key in values:
             remarks = () if leaf.is_text else ("the value is a number, but a replacement will be written as a string",)
             is_candidate = leaf.is_text and is_element(leaf.path)  # few are, and reading one again takes long
-            pair = assignment(leaf.path, _text(document.text[leaf.begin : leaf.end])) if is_candidate else None
+            pair = split_assignment(leaf.path, _text(document.text[leaf.begin : leaf.end])) if is_candidate else None
             name = None if pair is None else pair[0]
-            place = document.place(leaf.begin, leaf.end, assigning(name, _write))
+            place = document.place(leaf.begin, leaf.end, make_assignment_writer(name, _write))
             field = fields.get(leaf.path, UNKNOWN)
             line = document.line(leaf.begin)
-            founds.append(Found(key, values[key], line, (place,), remarks, field.secret, name or field.name))
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+            founds.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
     document = Document(raw, file)
-    return flattened(parse_document(document), document)
+    return flatten_values(parse_document(document), document)
 
 
 def _text(written: str) -> str:
@@ -83,5 +93,5 @@ def parse_document(document: Document) -> dict[str, Any]:
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
         where = _WHERE.search(str(error))
         line = int(where[1]) if where else document.line(len(document.text))
-        document.need_lines()
-        document.misread(line, f"invalid TOML: {cause(str(error))}", "fix the line and try again")
+        document.reject_cr_line_endings()
+        document.reject_syntax(line, f"invalid TOML: {describe_toml_error(str(error))}", "fix the line and try again")

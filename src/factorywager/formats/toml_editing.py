@@ -5,24 +5,24 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from .document import quoted
-from .toml_text import Path, TomlWalk
+from .document import quote_json
+from .toml_text import TomlPath, TomlWalk
 
 _OPENING = re.compile(r"=[ \t]*\[")
 
 
 def write_string(text: str) -> str:
     """A string as TOML spells it."""
-    return quoted(text).replace("\x7f", "\\u007f")
+    return quote_json(text).replace("\x7f", "\\u007f")
 
 
-def replace_string(text: str, path: Path, value: str) -> str:
+def replace_string(text: str, path: TomlPath, value: str) -> str:
     """Replace the string at a path."""
     leaf = next(leaf for leaf in TomlWalk(text).leaves() if leaf.path == path)
     return text[: leaf.begin] + write_string(value) + text[leaf.end :]
 
 
-def insert_strings(text: str, path: Path, index: int, values: Sequence[str], sibling: str) -> str:
+def insert_strings(text: str, path: TomlPath, index: int, values: Sequence[str], sibling: str) -> str:
     """Insert strings into an array before the element at `index`, or into an empty or missing array.
 
     Args:
@@ -44,7 +44,7 @@ def insert_strings(text: str, path: Path, index: int, values: Sequence[str], sib
     return f"{text[:end]}{newline}{text[start:key]}{path[-1]} = [{written}]{text[end:]}"
 
 
-def delete_strings(text: str, path: Path, count: int) -> str:
+def delete_strings(text: str, path: TomlPath, count: int) -> str:
     """Remove the first strings of an array."""
     spans = [leaf for leaf in TomlWalk(text).leaves() if leaf.path[:-1] == path]
     if count < len(spans):

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple, TypeAlias
 
-Path: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
+TomlPath: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
 
 _SPACE: Final = re.compile(r"(?:[ \t\r\n]+|#[^\n]*)*")
 _STRING: Final = re.compile(r'"""(?:[^\\]|\\.)*?"{3,5}|\'\'\'.*?\'{3,5}|"(?:[^"\\]|\\.)*"|\'[^\']*\'', re.DOTALL)
@@ -24,13 +24,13 @@ class TomlLeaf(NamedTuple):
         is_text: whether it is a string.
     """
 
-    path: Path
+    path: TomlPath
     begin: int
     end: int
     is_text: bool
 
 
-def cause(message: str) -> str:
+def describe_toml_error(message: str) -> str:
     """The message of `tomllib` for a text that is not TOML, in small letters and without quotations from the file.
 
     Only quoted signs stay: any longer quotation may be a value.
@@ -52,37 +52,37 @@ class TomlWalk:
     """
 
     def __init__(self, text: str) -> None:
-        self.keys: dict[Path, int] = {}
+        self.keys: dict[TomlPath, int] = {}
         self._text = text
         self._at = 0
-        self._lists: dict[Path, int] = {}  # the number of [[path]] so far, minus one
+        self._lists: dict[TomlPath, int] = {}  # the number of [[path]] so far, minus one
 
     def leaves(self) -> Iterator[TomlLeaf]:
         """Every value that is neither a list nor a table."""
-        table: Path = ()
-        while not self._ended():
-            if self._takes("[["):
+        table: TomlPath = ()
+        while not self._at_end():
+            if self._consume("[["):
                 table = self._begin_element()
-                self._takes("]]")
-            elif self._takes("["):
-                table = self._noted(self._key())
-                self._takes("]")
+                self._consume("]]")
+            elif self._consume("["):
+                table = self._record_key(self._key())
+                self._consume("]")
             else:
                 yield from self._pair(table)
 
-    def _begin_element(self) -> Path:
+    def _begin_element(self) -> TomlPath:
         begin = self._at
         key = self._key()
-        path = (*self._resolved([part for part, _ in key[:-1]]), key[-1][0])
+        path = (*self._resolve_path([part for part, _ in key[:-1]]), key[-1][0])
         self._lists[path] = self._lists.get(path, -1) + 1
         element = (*path, self._lists[path])
         self.keys.setdefault(path, begin)
         self.keys[element] = begin
         return element
 
-    def _noted(self, key: list[tuple[str, int]], table: Path | None = None) -> Path:
+    def _record_key(self, key: list[tuple[str, int]], table: TomlPath | None = None) -> TomlPath:
         """The path of a key, after noting where each part of it stands; in a table's head, of a table."""
-        path: Path = table or ()
+        path: TomlPath = table or ()
         for part, begin in key:
             path = (*path, part)
             self.keys.setdefault(path, begin)
@@ -90,31 +90,31 @@ class TomlWalk:
                 path = (*path, self._lists[path])
         return path
 
-    def _resolved(self, parts: list[str]) -> Path:
-        path: Path = ()
+    def _resolve_path(self, parts: list[str]) -> TomlPath:
+        path: TomlPath = ()
         for part in parts:
             path = (*path, part)
             if path in self._lists:
                 path = (*path, self._lists[path])
         return path
 
-    def _pair(self, table: Path) -> Iterator[TomlLeaf]:
-        path = self._noted(self._key(), table)
-        self._takes("=")
+    def _pair(self, table: TomlPath) -> Iterator[TomlLeaf]:
+        path = self._record_key(self._key(), table)
+        self._consume("=")
         yield from self._value(path)
 
-    def _value(self, path: Path) -> Iterator[TomlLeaf]:
-        if self._takes("["):
+    def _value(self, path: TomlPath) -> Iterator[TomlLeaf]:
+        if self._consume("["):
             count = 0
-            while not self._takes("]"):
+            while not self._consume("]"):
                 self.keys[*path, count] = self._at
                 yield from self._value((*path, count))
-                self._takes(",")
+                self._consume(",")
                 count += 1
-        elif self._takes("{"):
-            while not self._takes("}"):
+        elif self._consume("{"):
+            while not self._consume("}"):
                 yield from self._pair(path)
-                self._takes(",")
+                self._consume(",")
         else:
             begin = self._at
             string = _STRING.match(self._text, begin)
@@ -135,14 +135,14 @@ class TomlWalk:
                 raise AssertionError("tomllib accepted this text")
             self._at = part.end()
             parts.append((str(tomllib.loads(f"k={part[0]}")["k"]) if string else part[0], part.start()))
-            if not self._takes("."):
+            if not self._consume("."):
                 return parts
 
     def _space(self) -> None:
         space = _SPACE.match(self._text, self._at)
         self._at = space.end() if space else self._at
 
-    def _takes(self, token: str) -> bool:
+    def _consume(self, token: str) -> bool:
         """Whether the token is next; if so, skip it and the space after it.  The space before it is skipped anyway."""
         self._space()
         if not self._text.startswith(token, self._at):
@@ -151,6 +151,6 @@ class TomlWalk:
         self._space()
         return True
 
-    def _ended(self) -> bool:
+    def _at_end(self) -> bool:
         self._space()
         return self._at >= len(self._text)

@@ -13,9 +13,18 @@ from typing import Any, Final, NamedTuple
 import yaml
 
 from . import manifests
-from .document import DEEPEST, Document, Path, bounded, by_key, joined, repeated, verified
-from .found import Found, ValueOrigin
-from .nested import UNKNOWN, assigning, assignment, described
+from .document import (
+    MAX_DEPTH,
+    Document,
+    KeyPath,
+    check_value_limits,
+    describe_duplicates,
+    group_by_key,
+    join_key_path,
+    verify_places,
+)
+from .found import FoundValue, ValueOrigin
+from .nested import UNKNOWN, find_field_labels, make_assignment_writer, split_assignment
 
 name = "yaml"
 
@@ -47,7 +56,7 @@ def recognizes(file: str) -> bool:
 class YamlLeaf(NamedTuple):
     """A scalar that is not a key: its path, its value, and its span."""
 
-    path: Path
+    path: KeyPath
     value: str
     begin: int
     end: int
@@ -57,7 +66,7 @@ class YamlLeaf(NamedTuple):
     tag: str | None = None  # a tag that makes something else of the value: `!secret`, `!Sub`
 
 
-def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every text and number, dates as they are written; in a file with several documents under ``[0]``, ``[1]`` ….
 
     Raises:
@@ -65,42 +74,42 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
             credentials.
     """
     document = Document(raw, file)
-    founds = manifests.read(found(document, *parsed(document)))
-    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+    founds = manifests.read(make_found_values(document, *parse_leaves(document)))
+    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return manifests.read_values(values(leaves(Document(raw, file))))
+    return manifests.read_values(values(read_leaves(Document(raw, file))))
 
 
 def values(every: list[YamlLeaf]) -> dict[str, str]:
     """The values by key."""
-    return {joined(leaf.path): leaf.value for leaf in every}
+    return {join_key_path(leaf.path): leaf.value for leaf in every}
 
 
-def found(document: Document, every: list[YamlLeaf], switches: Sequence[Path] = ()) -> list[Found]:
+def make_found_values(document: Document, every: list[YamlLeaf], switches: Sequence[KeyPath] = ()) -> list[FoundValue]:
     """The values of the file, each with its places.
 
     Args:
         switches: the paths of ``true``.
     """
-    leaves_by_key = by_key(every, lambda leaf: joined(leaf.path))
-    fields = described({leaf.path: leaf.value for leaf in every}, switches)
+    leaves_by_key = group_by_key(every, lambda leaf: join_key_path(leaf.path))
+    fields = find_field_labels({leaf.path: leaf.value for leaf in every}, switches)
     founds = []
     for key, same in leaves_by_key.items():
-        one, field = _found(document, key, same), fields.get(same[-1].path, UNKNOWN)
+        one, field = _make_found(document, key, same), fields.get(same[-1].path, UNKNOWN)
         founds.append(one._replace(beside=one.beside or field.name, secret=field.secret))
     return founds
 
 
-def _found(document: Document, key: str, every: list[YamlLeaf]) -> Found:
+def _make_found(document: Document, key: str, every: list[YamlLeaf]) -> FoundValue:
     last = every[-1]
     lines = (document.line(leaf.begin) for leaf in every)
     alike = all(leaf.value == last.value for leaf in every)
-    remarks = [*repeated(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
+    remarks = [*describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
     origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", outside=True)
-    found = Found(
+    found = FoundValue(
         key,
         last.value,
         document.line(last.begin),
@@ -114,7 +123,7 @@ def _found(document: Document, key: str, every: list[YamlLeaf]) -> Found:
     if not last.is_text:
         remarks.append("the value is not a string, but a replacement will be written as one")
     places = tuple(
-        document.place(leaf.begin, leaf.end, assigning(leaf.name, _write))
+        document.place(leaf.begin, leaf.end, make_assignment_writer(leaf.name, _write))
         for leaf in every
         if leaf.value == last.value and leaf.alias_of is None
     )
@@ -126,12 +135,12 @@ def _write(text: str) -> bytes:
     return written.rstrip("\n").encode()
 
 
-def leaves(document: Document) -> list[YamlLeaf]:
-    """Every scalar that is not a key, in the order of the file.  See `parsed` for its errors."""
-    return parsed(document)[0]
+def read_leaves(document: Document) -> list[YamlLeaf]:
+    """Every scalar that is not a key, in the order of the file.  See `parse_leaves` for its errors."""
+    return parse_leaves(document)[0]
 
 
-def parsed(document: Document) -> tuple[list[YamlLeaf], list[Path]]:
+def parse_leaves(document: Document) -> tuple[list[YamlLeaf], list[KeyPath]]:
     """The same, and the paths of ``true``.
 
     Raises:
@@ -158,13 +167,13 @@ def parse_events(document: Document) -> Iterator[Any]:
         mark = error.problem_mark or error.context_mark
         # at the file's end the parser names the line after it
         line = min(mark.line, len(document.text.rstrip().splitlines()) - 1) if mark is not None else 0
-        document.misread(line + 1, _cause(document, line, error.problem or ""), _HINT)
+        document.reject_syntax(line + 1, _describe_error(document, line, error.problem or ""), _HINT)
     except yaml.YAMLError as error:  # ReaderError: a character that YAML does not allow
         at = min(getattr(error, "position", 0), len(document.text))
-        document.refuse(at, "invalid YAML: unexpected control character", "remove the character")
+        document.reject(at, "invalid YAML: unexpected control character", "remove the character")
 
 
-def _cause(document: Document, line: int, problem: str) -> str:
+def _describe_error(document: Document, line: int, problem: str) -> str:
     """The mistake in a line, counted from 0.  PyYAML's words may quote the file, so they are not repeated."""
     lines = document.text.splitlines()
     near = "".join(lines[max(line - 1, 0) : line + 1][-1:]) if lines else ""
@@ -177,7 +186,7 @@ def _cause(document: Document, line: int, problem: str) -> str:
 class _Collection:
     """A list or a mapping that is open: its path, and the key of its next child."""
 
-    def __init__(self, path: Path, tag: str | None, *, is_list: bool) -> None:
+    def __init__(self, path: KeyPath, tag: str | None, *, is_list: bool) -> None:
         self.path = path
         self.tag = tag
         self.is_list = is_list
@@ -194,7 +203,7 @@ class _Walk:
         self._anchored: dict[str, YamlLeaf] = {}
         self._open: list[_Collection] = []
         self.leaves: list[YamlLeaf] = []
-        self.switches: list[Path] = []
+        self.switches: list[KeyPath] = []
         self.documents = 0
 
     def take(self, event: Any) -> None:
@@ -212,14 +221,14 @@ class _Walk:
                 self._scalar(event, path)
             elif isinstance(event, yaml.AliasEvent):
                 self._alias(event, path)
-            elif len(path) > DEEPEST:
-                self._document.refuse(event.start_mark.index, "values are nested too deeply")
+            elif len(path) > MAX_DEPTH:
+                self._document.reject(event.start_mark.index, "values are nested too deeply")
             else:
                 outer = self._open[-1].tag if self._open else None
                 own = event.tag if event.tag and not event.tag.startswith("tag:yaml.org,2002:") else None
                 self._open.append(_Collection(path, own or outer, is_list=isinstance(event, yaml.SequenceStartEvent)))
 
-    def _path(self, event: Any) -> Path | None:
+    def _path(self, event: Any) -> KeyPath | None:
         """The node's path; ``None`` if it is the name of the next node."""
         if not self._open:
             return (self.documents - 1,)
@@ -229,14 +238,14 @@ class _Walk:
             return (*parent.path, parent.count - 1)
         if parent.key is None:
             if not isinstance(event, yaml.ScalarEvent):
-                self._document.refuse(event.start_mark.index, "keys must be strings")
+                self._document.reject(event.start_mark.index, "keys must be strings")
             parent.key = event.value
             return None
         path = (*parent.path, parent.key)
         parent.key = None
         return path
 
-    def _scalar(self, event: Any, path: Path) -> None:
+    def _scalar(self, event: Any, path: KeyPath) -> None:
         tag = event.tag or self._resolver.resolve(yaml.ScalarNode, event.value, event.implicit)
         if tag in _NO_TEXT:
             if event.value.lower() in _TRUE:
@@ -247,7 +256,7 @@ class _Walk:
         properties = _PROPERTIES.match(text, begin, end)
         begin = properties.end() if properties else begin
         end = begin + len(text[begin:end].rstrip())  # a block's end mark is after the empty lines that follow it
-        name, value = assignment(path, event.value) or (None, event.value)
+        name, value = split_assignment(path, event.value) or (None, event.value)
         own = None if tag.startswith("tag:yaml.org,2002:") else tag
         leaf = YamlLeaf(
             path, value, begin, end, tag == _TEXT, None, name, own or (self._open[-1].tag if self._open else None)
@@ -256,12 +265,12 @@ class _Walk:
             self._anchored[event.anchor] = leaf
         self._keep(leaf)
 
-    def _alias(self, event: Any, path: Path) -> None:
+    def _alias(self, event: Any, path: KeyPath) -> None:
         """Keep an alias for a scalar.  The values of an alias for a collection are listed at its anchor only."""
         known = self._anchored.get(event.anchor)
         if known is not None:
             self._keep(known._replace(path=path, begin=event.start_mark.index, alias_of=event.anchor))
 
     def _keep(self, leaf: YamlLeaf) -> None:
-        bounded(leaf.path, len(self.leaves), self._document)
+        check_value_limits(leaf.path, len(self.leaves), self._document)
         self.leaves.append(leaf)

@@ -11,7 +11,7 @@ from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from typing import Any, Final
 
-from .document import DEEPEST, Document
+from .document import MAX_DEPTH, Document
 
 _QUOTED: Final = r"\"(?:[^\"\\]|\\.)*\"|'(?:[^']|'')*'"
 _COMMENT: Final = re.compile(rf"(?<=[\s\[{{,])(?:{_QUOTED})|(?:(?m:^)|(?<=[ \t]))#[^\n]*", re.DOTALL)
@@ -21,7 +21,7 @@ _NULL_TAG: Final = "tag:yaml.org,2002:null"
 _RESET: Final = object()  # a value tagged `!reset`, which Compose removes together with its key
 
 # The size of a file with its aliases expanded, in values; Compose's parser allows about as many.
-_MOST_EXPANDED: Final = 1_000_000
+_MAX_EXPANDED: Final = 1_000_000
 _CHARACTERS_PER_VALUE: Final = 64  # a long string counts as several values
 
 
@@ -53,7 +53,7 @@ def read_documents(text: str, file: str) -> list[Any]:
     return list(_Builder(Document(text.encode(), file)).build_documents())
 
 
-def without_comments(text: str) -> str:
+def blank_yaml_comments(text: str) -> str:
     """The text with its comments replaced by spaces, for templates that are not valid YAML until they are rendered."""
     return _COMMENT.sub(lambda found: found[0] if found[0][0] in "\"'" else " " * len(found[0]), text)
 
@@ -80,8 +80,8 @@ class _Builder:
     def _build_node(self, event: Any, depth: int) -> Any:
         if isinstance(event, self._yaml.AliasEvent):
             return self._follow_alias(event)
-        if depth > DEEPEST:
-            self._document.refuse(event.start_mark.index, "values are nested too deeply")
+        if depth > MAX_DEPTH:
+            self._document.reject(event.start_mark.index, "values are nested too deeply")
         self._anchors.pop(event.anchor, None)
         before = self._size
         self._size += 1
@@ -107,11 +107,11 @@ class _Builder:
     def _follow_alias(self, event: Any) -> Any:
         at = event.start_mark.index
         if event.anchor not in self._anchors:
-            self._document.refuse(at, "invalid YAML: undefined or recursive alias", "define its anchor above it")
+            self._document.reject(at, "invalid YAML: undefined or recursive alias", "define its anchor above it")
         value, size = self._anchors[event.anchor]
         self._size += size
-        if self._size > _MOST_EXPANDED:
-            self._document.refuse(at, f"YAML aliases expand to more than {_MOST_EXPANDED:,} values")
+        if self._size > _MAX_EXPANDED:
+            self._document.reject(at, f"YAML aliases expand to more than {_MAX_EXPANDED:,} values")
         return value
 
     def _build_scalar(self, event: Any) -> YamlText | None:
@@ -130,15 +130,15 @@ class _Builder:
             at = event.start_mark.index
             key = self._build_node(event, depth)
             if not isinstance(key, str):
-                self._document.refuse(at, "invalid YAML: keys must be strings")
+                self._document.reject(at, "invalid YAML: keys must be strings")
             if key in own:
-                self._document.refuse(at, "invalid YAML: duplicate key", "remove one of the two")
+                self._document.reject(at, "invalid YAML: duplicate key", "remove one of the two")
             own[key] = value = self._build_node(next(self._events), depth)
             if key == "<<":
                 own[key] = _RESET
                 for each in reversed(value) if isinstance(value, list) else [value]:  # the first one wins
                     if not isinstance(each, dict):
-                        self._document.refuse(at, "invalid YAML: `<<` needs a mapping or a list of mappings")
+                        self._document.reject(at, "invalid YAML: `<<` needs a mapping or a list of mappings")
                     merged |= each
         inherited = {key: value for key, value in merged.items() if key not in own}
         return inherited | {key: value for key, value in own.items() if value is not _RESET}

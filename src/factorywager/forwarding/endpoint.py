@@ -1,4 +1,4 @@
-"""`Endpoint`: the local socket, and the command during which it is served."""
+"""`SocketEndpoint`: the local socket, and the command during which it is served."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from typing import Final
 
 from ..errors import ArgumentValueError, ConflictError, PlatformError
 from ..transports.files.private import discard, make_directory
-from ..transports.launch import Program, failure
-from .server import Server
+from ..transports.launch import Program, make_start_error
+from .server import ForwardingServer
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -35,7 +35,7 @@ rm -f -- "$1"; [ -z "$2" ] || rmdir -- "$2"; [ -z "$pid" ] || kill "$pid"
 """
 
 
-class Endpoint:
+class SocketEndpoint:
     """A listening socket in a private directory.
 
     Args:
@@ -110,7 +110,7 @@ class Endpoint:
                 threading.Thread(target=wait_for_child, args=(child,), daemon=True).start()
                 for missed in early:
                     child.send_signal(missed)
-            Server(self._listener, answer).serve_until(stop)
+            ForwardingServer(self._listener, answer).serve_until(stop)
         status = 0 if child is None else child.wait()
         return status if status >= 0 else 128 - status
 
@@ -125,7 +125,7 @@ def _start_command(argv: Sequence[str]) -> subprocess.Popen[bytes]:
         return subprocess.Popen(argv, close_fds=False)  # noqa: S603 - the user's command, with the shell's descriptors
     except OSError as error:
         program = Program([*map(os.fsencode, argv)], os.environb)
-        raise failure(program, OSError(error.errno, error.strerror)) from None
+        raise make_start_error(program, OSError(error.errno, error.strerror)) from None
 
 
 def _is_foreground() -> bool:

@@ -1,4 +1,4 @@
-"""Read the values to forward into a `Snapshot`."""
+"""Read the values to forward into a `ForwardedSecrets`."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from ..model.ref import HELPERS
 from ..model.settings import FORWARDED
 from ..operations import Operations
 from ..operations.follow import check_reachable, follow
-from ..project.dotenv.delivery import Delivery, Request
+from ..project.dotenv.delivery import DeliveryRequest, DotenvDelivery
 from ..project.dotenv.lines import name_shadowed_entry
 from ..project.inventory import Inventory
-from ..project.manifest.delivered import is_whole
-from ..project.outcome import ValueOutcome, ValueStatus, wipe
+from ..project.manifest.delivered import is_delivered_as_stored
+from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ..project.resolver import Resolver
-from ..running.declared import chosen
+from ..running.declared import select_declared
 from ..stores.forwarded.protocol import name_variables_service
-from ..tools.helpers.question import place_and_user
-from ..tools.registry import ANSWERED
-from .snapshot import Snapshot
+from ..tools.helpers.question import parse_entry_name
+from ..tools.registry import HELPER_TOOLS
+from .snapshot import ForwardedSecrets
 
 
 def choose_variables(
@@ -35,7 +35,7 @@ def choose_variables(
         if name in manifest.declarations and not manifest.declarations[name].reaches("get"):
             raise ArgumentValueError(f"{name} cannot be forwarded, because the manifest does not let programs read it")
     names = []
-    for name in chosen(manifest, scope, only, besides, "get"):
+    for name in select_declared(manifest, scope, only, besides, "get"):
         if any(manifest.sources[link.source]["kind"] == "lease" for link in manifest.declarations[name].chain):
             warn(f"{name} is a lease, and is not forwarded")
         else:
@@ -56,7 +56,7 @@ def select_folders(
 
 
 def add_variables(
-    snapshot: Snapshot, resolver: Resolver, names: Sequence[str], warn: Callable[[str], None] | None = None
+    snapshot: ForwardedSecrets, resolver: Resolver, names: Sequence[str], warn: Callable[[str], None] | None = None
 ) -> Flow[list[str]]:
     """Add the values that `run` would read for these variables, and return the variables that have one.
 
@@ -71,7 +71,11 @@ def add_variables(
     try:
         try:
             # Warnings about the dotenv files are left to `run` on the other side, which has its own files.
-            resolver.require(Delivery(resolver, Request(resolver.environment, lambda _: None)).excuse(outcomes))
+            resolver.require(
+                DotenvDelivery(resolver, DeliveryRequest(resolver.environment, lambda _: None)).relax_requirements(
+                    outcomes
+                )
+            )
         except NotFoundError as error:
             if warn is None:
                 raise
@@ -81,7 +85,7 @@ def add_variables(
         for name, outcome in outcomes.items():
             variable = Ref(name_variables_service(manifest.services), name)
             entry = _find_entry(snapshot, resolver, outcome)
-            snapshot.origins[variable] = entry or Ref(manifest.home_of(name), outcome.declaration.entry)
+            snapshot.origins[variable] = entry or Ref(manifest.find_home_service(name), outcome.declaration.entry)
             if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
                 for ref in filter(None, (variable, entry)):
                     snapshot.add_value(ref, outcome.value)
@@ -90,22 +94,24 @@ def add_variables(
                 if shadowed in snapshot.stored.get(service, ()):
                     yield from add_entry(snapshot, operations, Ref(service, shadowed))
     finally:
-        wipe(outcomes)
+        wipe_outcomes(outcomes)
     return [name for name, each in outcomes.items() if each.status is ValueStatus.RESOLVED]
 
 
-def _find_entry(snapshot: Snapshot, resolver: Resolver, outcome: ValueOutcome) -> Ref | None:
+def _find_entry(snapshot: ForwardedSecrets, resolver: Resolver, outcome: ValueOutcome) -> Ref | None:
     """Return the entry that holds exactly this value, so that the library and references can read it by name."""
     declaration, stored = outcome.declaration, snapshot.stored
-    for source in resolver.list_stores(declaration) if is_whole(declaration) else ():
+    for source in resolver.list_stores(declaration) if is_delivered_as_stored(declaration) else ():
         is_origin = source.operations.name == FORWARDED or (outcome.source or "").startswith(source.place(declaration))
         if is_origin and source.operations.store is resolver.operations.store:
-            refs = source.refs(declaration)
+            refs = source.list_refs(declaration)
             return next((ref for ref in refs if ref.service not in stored or ref.name in stored[ref.service]), None)
     return None
 
 
-def hold_back(snapshot: Snapshot, inventory: Inventory, selected: Mapping[Resolver, Sequence[str]]) -> list[str]:
+def hold_back(
+    snapshot: ForwardedSecrets, inventory: Inventory, selected: Mapping[Resolver, Sequence[str]]
+) -> list[str]:
     """Note the variables of the other mode files, and return a label for each value that stays on this machine."""
     for resolver in inventory.resolvers:
         if resolver not in selected and resolver.manifest.dotenvs:
@@ -129,11 +135,11 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
         AmbiguousError: the name has no user, and several users have credentials for that place.
     """
     tool = name.partition(":")[0]
-    wanted = place_and_user(tool, name) if tool in (*ANSWERED, "npm") else None
+    wanted = parse_entry_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
     if wanted is None:
         return None
     place, user = wanted
-    stored = {info.name: place_and_user(tool, info.name) for info in (yield from operations.list(HELPERS))}
+    stored = {info.name: parse_entry_name(tool, info.name) for info in (yield from operations.list(HELPERS))}
     matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
     if name in stored or not matches:
         return Ref(HELPERS, name) if name in stored or tool != "npm" else None
@@ -142,7 +148,7 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
     return Ref(HELPERS, matches[0])
 
 
-def add_entry(snapshot: Snapshot, operations: Operations, ref: Ref) -> Flow[None]:
+def add_entry(snapshot: ForwardedSecrets, operations: Operations, ref: Ref) -> Flow[None]:
     """Add one entry. If it is a reference, the other side gets the value that it refers to."""
     check_reachable(operations, ref.service)
     value: Secret = yield from follow(operations, (yield from operations.require(ref)))
@@ -151,7 +157,7 @@ def add_entry(snapshot: Snapshot, operations: Operations, ref: Ref) -> Flow[None
     yield from list_stored(snapshot, operations, ref.service)
 
 
-def list_stored(snapshot: Snapshot, operations: Operations, service: str) -> Flow[None]:
+def list_stored(snapshot: ForwardedSecrets, operations: Operations, service: str) -> Flow[None]:
     """Note which names exist in a service, if the store can list them."""
     if service not in snapshot.stored:
         with suppress(ArgumentValueError, AccessDeniedError):

@@ -6,7 +6,7 @@ from typing import Final
 
 from ..stores.forwarded.store import reject_write
 
-_WRITING: Final = frozenset(
+_WRITING_COMMANDS: Final = frozenset(
     {
         *("set", "edit", "rename", "delete", "restore", "purge", "protect", "adopt", "rotate", "revoke"),
         *("import", "migrate", "setup", "store-token", "store-db", "generate-jwt"),
@@ -16,5 +16,5 @@ _WRITING: Final = frozenset(
 
 
 def reject_writing_command(command: str) -> None:
-    if command in _WRITING:
+    if command in _WRITING_COMMANDS:
         reject_write()

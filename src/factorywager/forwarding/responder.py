@@ -1,4 +1,4 @@
-"""`Responder`: answers one request from a `Snapshot`, and records the read in the audit log."""
+"""`Responder`: answers one request from a `ForwardedSecrets`, and records the read in the audit log."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from ..errors import AccessDeniedError, FactoryWagerError
 from ..flow import Flow, blocking
 from ..model import Ref, Secret
 from ..model.operation import Verb
-from ..model.several import Several
+from ..model.several import PartialValues
 from ..operations import Operations
 from ..stores.forwarded.protocol import VARIABLES, decode_message, encode_message
 from ..stores.store import Store, Terms
-from .snapshot import Snapshot
+from .snapshot import ForwardedSecrets
 
-_MAX_REFUSED: Final = 20  # names in one audit record; the other side chooses them
+_MAX_REJECTED: Final = 20  # names in one audit record; the other side chooses them
 
 
 class Responder:
@@ -27,7 +27,7 @@ class Responder:
         operations: the store that the values came from. Only its audit log is used.
     """
 
-    def __init__(self, snapshot: Snapshot, operations: Operations) -> None:
+    def __init__(self, snapshot: ForwardedSecrets, operations: Operations) -> None:
         self._snapshot = snapshot
         self._audited = Operations(operations.store, timeout=operations.timeout, caller=operations.caller)
 
@@ -62,14 +62,14 @@ class Responder:
     def _read_values(self, refs: Sequence[Ref]) -> dict[str, Any]:
         snapshot = self._snapshot
         found = {ref: snapshot.values[ref] for ref in refs if ref in snapshot.values}
-        refused = [ref for ref in refs if snapshot.is_refused(ref)]
+        refused = [ref for ref in refs if snapshot.is_rejected(ref)]
         by_service: dict[str, dict[str, Secret]] = {}
         for ref, value in found.items():
             service, name = snapshot.origins.get(ref, ref)
             by_service.setdefault(service, {})[name] = value
         for service, values in by_service.items():
             self._record_read(service, values)
-        self._record_refusal([ref for ref in refused[:_MAX_REFUSED] if Ref.possible(*ref)])
+        self._record_rejection([ref for ref in refused[:_MAX_REJECTED] if Ref.possible(*ref)])
         encoded = {}
         for ref, value in found.items():
             with value.bytes as view:
@@ -78,14 +78,16 @@ class Responder:
         return {"values": encoded, "refused": [ref.name for ref in refused], "held_back": held_back}
 
     def _record_read(self, service: str, values: Mapping[str, Secret]) -> None:
-        def copy_values(store: Store, terms: Terms) -> Flow[Several[Secret]]:
+        def copy_values(store: Store, terms: Terms) -> Flow[PartialValues[Secret]]:
             yield from ()
-            return Several({name: Secret(value.bytes) for name, value in values.items()})  # a failed audit wipes them
+            return PartialValues(
+                {name: Secret(value.bytes) for name, value in values.items()}
+            )  # a failed audit wipes them
 
         for copy in blocking.run(self._audited.administer(Verb.GET_MANY, copy_values, service, *values)).values():
             copy.wipe()
 
-    def _record_refusal(self, refs: Sequence[Ref]) -> None:
+    def _record_rejection(self, refs: Sequence[Ref]) -> None:
         def refuse(store: Store, terms: Terms) -> Flow[None]:
             yield from ()
             raise AccessDeniedError("not forwarded")

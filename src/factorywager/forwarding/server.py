@@ -21,7 +21,7 @@ class _Client:
         self.response: memoryview | None = None
 
 
-class Server:
+class ForwardingServer:
     """A single-threaded server that answers one request per connection.
 
     Args:

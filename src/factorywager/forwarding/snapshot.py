@@ -6,7 +6,7 @@ from ..model import Ref, Secret
 from ..stores.forwarded.protocol import VARIABLES
 
 
-class Snapshot:
+class ForwardedSecrets:
     """The forwarded values.
 
     Attributes:
@@ -31,7 +31,7 @@ class Snapshot:
                 self.values[ref] = Secret(view)
             self.values[ref].expires = value.expires
 
-    def is_refused(self, ref: Ref) -> bool:
+    def is_rejected(self, ref: Ref) -> bool:
         if ref in self.values or ref in self.origins or ref in self.held_back:
             return False
         return ref.service not in self.stored or ref.name in self.stored[ref.service]

@@ -1,4 +1,4 @@
-"""`SshLine`: the user's arguments for ssh, and the command line that adds the forwarding to them."""
+"""`SshArguments`: the user's arguments for ssh, and the command line that adds the forwarding to them."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _WRAPPER: Final = (
 )
 
 
-class SshLine(NamedTuple):
+class SshArguments(NamedTuple):
     """The arguments of `fw ssh`, split into fw's options, ssh's options, the host and the command.
 
     Attributes:
@@ -62,7 +62,7 @@ class SshConfig(NamedTuple):
     needs_tty: bool
 
 
-def split_line(words: Sequence[str], with_value: Collection[str] = ()) -> SshLine:
+def split_ssh_arguments(words: Sequence[str], with_value: Collection[str] = ()) -> SshArguments:
     """Split arguments as ssh does: options may precede or follow the host, and the next word starts the command.
 
     Args:
@@ -89,10 +89,10 @@ def split_line(words: Sequence[str], with_value: Collection[str] = ()) -> SshLin
         else:
             break
         del rest[:count]
-    return SshLine(own, options, letters, host, rest)
+    return SshArguments(own, options, letters, host, rest)
 
 
-def read_config(ssh: str, line: SshLine, deadline: Deadline) -> SshConfig | None:
+def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig | None:
     """Evaluate the configuration without connecting. Returns ``None`` if ssh rejects it, and has printed why.
 
     Raises:
@@ -129,7 +129,7 @@ def read_config(ssh: str, line: SshLine, deadline: Deadline) -> SshConfig | None
     return SshConfig(command, command is None and "requesttty auto" in settings and os.isatty(0))
 
 
-def build_argv(ssh: str, line: SshLine, config: SshConfig, local: str, variables: Mapping[str, str]) -> list[str]:
+def build_argv(ssh: str, line: SshArguments, config: SshConfig, local: str, variables: Mapping[str, str]) -> list[str]:
     """Return the command line that forwards the socket ``local``, and sets ``variables`` on the other side."""
     remote = f"/tmp/fw-{os.urandom(16).hex()}.sock"  # noqa: S108 - sshd creates it for the user alone
     assignments = [f"{name}={value}" for name, value in {SOCKET.variable: remote, **variables}.items()]

@@ -10,13 +10,13 @@ from typing import Final, NamedTuple
 from ..model import Info, Ref
 from ..model.operation import Verb
 
-_SOON: Final = timedelta(days=14)
+_EXPIRY_WARNING: Final = timedelta(days=14)
 
 # Operations that give a program a value.
-_READS: Final = frozenset({*(verb.name for verb in Verb.ALL if verb.reads), "cached", "use"})
+_READ_OPERATIONS: Final = frozenset({*(verb.name for verb in Verb.ALL if verb.reads), "cached", "use"})
 
 # Commands that read values in order to examine them.
-_EXAMINING: Final = frozenset(
+_INSPECTING_COMMANDS: Final = frozenset(
     {"scan", "prove", "status", "check", "explain", "diff", "doctor", "purge", "rotate", "list", "ui"}
 )
 
@@ -32,7 +32,7 @@ class AttentionReason(StrEnum):
     FREE = "no policy"
 
 
-class Needy(NamedTuple):
+class AttentionItem(NamedTuple):
     """An entry that needs attention.
 
     Attributes:
@@ -44,7 +44,7 @@ class Needy(NamedTuple):
     detail: str
 
 
-def attention(
+def find_attention_items(
     infos: Iterable[Info],
     now: datetime,
     *,
@@ -55,7 +55,7 @@ def attention(
     replaced: Iterable[tuple[Ref, str]] = (),
     refused: Iterable[tuple[Ref, str]] = (),
     differing: Iterable[tuple[Ref, str]] = (),
-) -> list[Needy]:
+) -> list[AttentionItem]:
     """Find the entries that need attention, the most urgent first.
 
     Args:
@@ -69,22 +69,22 @@ def attention(
 
     .. versionadded:: 1.4
     """
-    found = [Needy(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
-    found += [Needy(AttentionReason.REFUSED, ref, detail) for ref, detail in refused]
-    found += [Needy(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
+    found = [AttentionItem(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
+    found += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in refused]
+    found += [AttentionItem(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
     for info in infos:
         ref = Ref(info.service, info.name)
-        if info.expires is not None and info.expires <= now + _SOON:
+        if info.expires is not None and info.expires <= now + _EXPIRY_WARNING:
             ends = "expired on" if info.expires <= now else "expires on"
-            found.append(Needy(AttentionReason.DUE, ref, f"{ends} {info.expires.astimezone():%Y-%m-%d}"))
+            found.append(AttentionItem(AttentionReason.DUE, ref, f"{ends} {info.expires.astimezone():%Y-%m-%d}"))
         elif ref in due:
-            found.append(Needy(AttentionReason.DUE, ref, due[ref]))
+            found.append(AttentionItem(AttentionReason.DUE, ref, due[ref]))
         if ref in leaked:
-            found.append(Needy(AttentionReason.LEAKED, ref, leaked[ref]))
+            found.append(AttentionItem(AttentionReason.LEAKED, ref, leaked[ref]))
         if ref in unused:
-            found.append(Needy(AttentionReason.UNUSED, ref, unused[ref]))
+            found.append(AttentionItem(AttentionReason.UNUSED, ref, unused[ref]))
         if info.expires is None and ref not in governed:
-            found.append(Needy(AttentionReason.FREE, ref, "no expiry or rotation date is set"))
+            found.append(AttentionItem(AttentionReason.FREE, ref, "no expiry or rotation date is set"))
     order = list(AttentionReason)
     return sorted(found, key=lambda each: (order.index(each.why), each.ref))
 
@@ -95,10 +95,10 @@ def is_use(op: str, command: str) -> bool:
     Args:
         command: of the command line; empty for the library.
     """
-    return op in _READS and command not in _EXAMINING
+    return op in _READ_OPERATIONS and command not in _INSPECTING_COMMANDS
 
 
-def unused(infos: Sequence[Info], used: Iterable[Ref], since: datetime, *, reaches: bool) -> dict[Ref, str] | None:
+def find_unused(infos: Sequence[Info], used: Iterable[Ref], since: datetime, *, reaches: bool) -> dict[Ref, str] | None:
     """The entries that no program has read since then; ``None`` if the audit log does not go back that far.
 
     Args:

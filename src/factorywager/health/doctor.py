@@ -10,7 +10,7 @@ import warnings
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ..detection.login import without_login
+from ..detection.login import strip_login
 from ..errors import FactoryWagerError, FallbackWarning, PlatformError
 from ..flow import Flow
 from ..model import Ref, Secret
@@ -18,26 +18,26 @@ from ..model.home import default_home
 from ..model.locked import LockedBuffer
 from ..model.operation import Verb
 from ..model.ref import DOCTOR
-from ..model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe
+from ..model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe_origin
 from ..model.shell import chain_commands, quote_argument
 from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..stores.abilities import Diagnoses, Diagnosis
 from ..stores.default_store import VAULT, format_default_command, is_remembered
-from ..stores.provider import AUTO, is_native, works_here
-from ..stores.registry import PROVIDERS, Registry, list_other_local_stores, opened
+from ..stores.provider import AUTO, is_native, is_supported
+from ..stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
 from ..stores.store import Store, Terms
-from ..stores.surroundings import here
+from ..stores.surroundings import detect_host_environments
 from .powershell import check_powershell
 
 if TYPE_CHECKING:
-    from ..offline import Offline
+    from ..offline import OfflineMiddleware
 
 
 ROUND_TRIP: Final = "round trip"  # the section about the chosen store
 
 
-class Sourced(NamedTuple):
+class SettingOrigin(NamedTuple):
     """A setting's value, or ``(set)`` for one that may be confidential, and where it comes from."""
 
     name: str
@@ -46,12 +46,12 @@ class Sourced(NamedTuple):
     origin: Origin
 
 
-class Examination(NamedTuple):
+class DoctorReport(NamedTuple):
     """The findings, section by section, and the failure of the chosen store, if it does not work."""
 
     sections: dict[str, list[Diagnosis]]
     failure: FactoryWagerError | None
-    settings: list[Sourced]
+    settings: list[SettingOrigin]
 
     @property
     def damaged(self) -> bool:
@@ -61,17 +61,21 @@ class Examination(NamedTuple):
 
 def examine(
     operations: Operations, settings: Settings | None = None, registry: Registry = PROVIDERS
-) -> Flow[Examination]:
+) -> Flow[DoctorReport]:
     """Look at everything.  Writes nothing but the throw-away entry of the round trip, which it deletes again; a
-    `Rehearsal` checks only whether the store would take it."""
+    `DryRunOperations` checks only whether the store would take it."""
     settings = Settings.current() if settings is None else settings
-    sections = {"system": _system(operations), "surroundings": _surroundings(), "settings": _settings(settings)}
-    sections["providers"] = _providers(registry)
+    sections = {
+        "system": _check_system(operations),
+        "surroundings": _check_environment(),
+        "settings": _check_settings(settings),
+    }
+    sections["providers"] = _check_providers(registry)
     for name in registry.names():
         sections.update((yield from _examine_store(name, settings, registry, operations)))
-    sections["auto"] = [(yield from _choice(settings, registry, operations.terms()))]
+    sections["auto"] = [(yield from _check_auto_selection(settings, registry, operations.terms()))]
     began = time.perf_counter()
-    failure = yield from _round_trip(operations)
+    failure = yield from _check_round_trip(operations)
     took = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
     if operations.caller.rehearsing:
         took = "would accept a test secret"
@@ -84,19 +88,19 @@ def examine(
     if failure is None:
         sections["auto"] += yield from _check_other_stores(operations, settings, registry)
     if operations.offline is not None:
-        sections["offline"] = yield from _offline(operations, operations.offline)
+        sections["offline"] = yield from _check_offline_cache(operations, operations.offline)
     from ..vault_admin import repairing
     from . import stored
 
     sections["records"] = yield from repairing.examine(operations, settings, registry)
     sections["files"] = yield from stored.examine(operations, settings, registry)
     if failure is None:
-        sections["migrations"] = yield from _migrations(operations)
-    sections["helpers"] = [*(yield from _integrations()), *_helpers()]
-    return Examination(sections, failure, origins(settings))
+        sections["migrations"] = yield from _check_migrations(operations)
+    sections["helpers"] = [*(yield from _check_integrations()), *_check_helpers()]
+    return DoctorReport(sections, failure, list_setting_origins(settings))
 
 
-def concerns(found: Examination) -> dict[str, list[Diagnosis]]:
+def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
     """The findings that are not in order, each once; first those that keep the chosen store from working."""
     made: dict[str, list[Diagnosis]] = {}
     seen = set()
@@ -108,7 +112,7 @@ def concerns(found: Examination) -> dict[str, list[Diagnosis]]:
     return made
 
 
-def _offline(operations: Operations, offline: Offline) -> Flow[list[Diagnosis]]:
+def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> Flow[list[Diagnosis]]:
     """The copy that serves when the chosen store cannot be reached."""
     from datetime import UTC, datetime
 
@@ -117,7 +121,7 @@ def _offline(operations: Operations, offline: Offline) -> Flow[list[Diagnosis]]:
         copy = offline.copy((yield from operations.serving(terms)), terms)
         if copy is None:
             return [Diagnosis("ok", "copy", f"not used, because the {operations.name} store has no server address")]
-        entries, latest = yield from copy.latest(terms)
+        entries, latest = yield from copy.read_stats(terms)
     except FactoryWagerError as error:
         return [Diagnosis("problem", "copy", error.message, error.hint)]
     if not entries:
@@ -130,14 +134,14 @@ def _offline(operations: Operations, offline: Offline) -> Flow[list[Diagnosis]]:
     ]
 
 
-def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
+def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
     """The migrations; an interrupted one may have left values in the clear beside its files."""
-    from ..migration.leftovers import remaining_drafts
-    from ..migration.migrations import Migrations
+    from ..migration.leftovers import list_remaining_drafts
+    from ..migration.migrations import Migrator
 
-    migrations = Migrations(operations, lambda _: operations, 0)
+    migrations = Migrator(operations, lambda _: operations, 0)
     try:
-        journals = yield from migrations.journals()
+        journals = yield from migrations.list_journals()
     except FactoryWagerError as error:
         return [Diagnosis("problem", "records", error.message, error.hint)]
     finally:
@@ -147,7 +151,7 @@ def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         if not journal.unfinished:
             continue
         files = ", ".join(file.path or file.title for file in journal.items)
-        left = remaining_drafts(journal)
+        left = list_remaining_drafts(journal)
         beside = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
         short = journal.identity[-8:]
         hint = f"run `fw migrate --resume --run {short}` to finish it, or `fw migrate --undo --run {short}` to undo it"
@@ -156,28 +160,28 @@ def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
 
 
-def _integrations() -> Flow[list[Diagnosis]]:
+def _check_integrations() -> Flow[list[Diagnosis]]:
     """The tools whose files name a program of ours, and whether they can start it."""
-    from ..tools.integrations.states import states
+    from ..tools.integrations.states import list_integration_states
 
     try:
-        found = [each for each in states() if each.integrated]
+        found = [each for each in list_integration_states() if each.integrated]
     except FactoryWagerError as error:
         return [Diagnosis("problem", "integrations", error.message, error.hint)]
     diagnoses = []
     for each in found:
-        diagnoses += yield from _integration(each.tool, each.path, startable=each.startable)
+        diagnoses += yield from _check_integration(each.tool, each.path, startable=each.startable)
     return diagnoses
 
 
-def _integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
-    from ..tools.integrations.states import remarks
+def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
+    from ..tools.integrations.states import find_integration_problems
 
     if not startable:
         hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
         return [Diagnosis("problem", tool, f"{path} refers to a credential helper that is not on PATH", hint)]
     try:
-        found = yield from remarks(tool)
+        found = yield from find_integration_problems(tool)
     except FactoryWagerError as error:
         return [Diagnosis("problem", tool, error.message, error.hint)]
     return [Diagnosis("note", tool, *each) for each in found] or [
@@ -185,11 +189,11 @@ def _integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosi
     ]
 
 
-def _helpers() -> list[Diagnosis]:
+def _check_helpers() -> list[Diagnosis]:
     """The last failures of helpers, which most tools report as something else."""
     from datetime import UTC, datetime
 
-    from ..tools.helpers.failures import latest
+    from ..tools.helpers.failures import read_recent_failures
 
     return [
         Diagnosis(
@@ -199,16 +203,19 @@ def _helpers() -> list[Diagnosis]:
             f"{each.code}",
             "look up the error code in docs/reference/errors.md",
         )
-        for each in latest(5)
+        for each in read_recent_failures(5)
     ] or [Diagnosis("ok", "helpers", "no recent failures")]
 
 
-def _providers(registry: Registry) -> list[Diagnosis]:
+def _check_providers(registry: Registry) -> list[Diagnosis]:
     """The stores that can be chosen here, and where each comes from."""
     found = [
-        Diagnosis("ok", each.name, f"{each.summary} (built in)") for each in registry.built_in() if works_here(each)
+        Diagnosis("ok", each.name, f"{each.summary} (built in)") for each in registry.built_in() if is_supported(each)
     ]
-    found += [Diagnosis("ok", name, f"{each.summary} (stores.toml)") for name, each in registry.commanded().items()]
+    found += [
+        Diagnosis("ok", name, f"{each.summary} (stores.toml)")
+        for name, each in registry.list_command_providers().items()
+    ]
     for each in registry.installed():
         if each.shadowed:
             text = f"ignored: the provider from {each.package} has the same name as a built-in store"
@@ -234,11 +241,11 @@ def _examine_store(
     try:
         provider = registry.provider(name)
     except FactoryWagerError:
-        return {}  # `_providers` reports it
-    if not works_here(provider):
+        return {}  # `_check_providers` reports it
+    if not is_supported(provider):
         return {}
     try:
-        store = opened(provider, settings)
+        store = open_provider(provider, settings)
     except FactoryWagerError as error:
         return {name: [Diagnosis("problem", "provider", error.message, error.hint)]}
     try:
@@ -246,7 +253,7 @@ def _examine_store(
             return {}
         findings = yield from operations.on(store).administer(Verb.EXAMINE, examined)
         if is_native(name) and name != operations.name and not _has_desktop():
-            findings = [_unneeded(each) if each.state == "problem" else each for each in findings]
+            findings = [_mark_unneeded(each) if each.state == "problem" else each for each in findings]
         return {name: findings} if findings else {}
     finally:
         store.close()
@@ -258,22 +265,22 @@ def _has_desktop() -> bool:
     return sys.platform != "linux" or any(os.environ.get(name) for name in marks)
 
 
-def _unneeded(found: Diagnosis) -> Diagnosis:
+def _mark_unneeded(found: Diagnosis) -> Diagnosis:
     """A problem of a store that a machine without a desktop does not have and does not need."""
     return found._replace(state="ok", detail=f"{found.detail} (not needed without a desktop session)")
 
 
-def origins(settings: Settings) -> list[Sourced]:
+def list_setting_origins(settings: Settings) -> list[SettingOrigin]:
     """Every setting with its value and where that comes from."""
     made = []
     for setting in SETTINGS:
         text, origin = settings.find(setting)
-        value = text if text is None else without_login(text) if setting.public else "(set)"
-        made.append(Sourced(setting.name, setting.variable, value, origin))
+        value = text if text is None else strip_login(text) if setting.public else "(set)"
+        made.append(SettingOrigin(setting.name, setting.variable, value, origin))
     return made
 
 
-def _system(operations: Operations) -> list[Diagnosis]:
+def _check_system(operations: Operations) -> list[Diagnosis]:
     import platform
 
     probe = LockedBuffer(1)
@@ -293,12 +300,12 @@ def _system(operations: Operations) -> list[Diagnosis]:
         Diagnosis("ok", "prompts", "enabled")
         if operations.interactive
         else Diagnosis("ok", "prompts", "disabled (no terminal or display, or turned off)"),
-        _ready(),
+        _check_daemon(),
         *check_powershell(),
     ]
 
 
-def _ready() -> Diagnosis:
+def _check_daemon() -> Diagnosis:
     """Whether the daemon listens in this session; a killed one leaves its socket behind."""
     import socket
 
@@ -311,17 +318,17 @@ def _ready() -> Diagnosis:
     return Diagnosis("ok", "ready", "the daemon is not running, so each command starts Python")
 
 
-def _surroundings() -> list[Diagnosis]:
+def _check_environment() -> list[Diagnosis]:
     return [
         Diagnosis("ok" if place.advice is None else "note", place.name, f"detected from {place.mark}", place.advice)
-        for place in here()
+        for place in detect_host_environments()
     ] or [Diagnosis("ok", "surroundings", "no container, WSL, SSH session or CI detected")]
 
 
-def _settings(settings: Settings) -> list[Diagnosis]:
+def _check_settings(settings: Settings) -> list[Diagnosis]:
     found = []
-    for setting, row in zip(SETTINGS, origins(settings), strict=True):
-        origin = describe(setting, row.origin)
+    for setting, row in zip(SETTINGS, list_setting_origins(settings), strict=True):
+        origin = describe_origin(setting, row.origin)
         found.append(Diagnosis("ok", setting.name, f"{row.value or 'not set'} ({origin})"))
     return found + [_diagnose_unknown(name) for name in settings.unknown()]
 
@@ -332,7 +339,7 @@ def _diagnose_unknown(variable: str) -> Diagnosis:
     return Diagnosis("note", variable, "unknown environment variable; it is ignored", hint)
 
 
-def _choice(settings: Settings, registry: Registry, terms: Terms) -> Flow[Diagnosis]:
+def _check_auto_selection(settings: Settings, registry: Registry, terms: Terms) -> Flow[Diagnosis]:
     default = registry.open_default(settings)
     try:
         with warnings.catch_warnings():
@@ -349,7 +356,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
     """Report secrets that are spread over the keyring and the vault, with the command that brings them together."""
 
     def list_names(name: str) -> Flow[set[tuple[str, str]] | None]:
-        with closing(operations.on(opened(registry.provider(name), settings))) as other:
+        with closing(operations.on(open_provider(registry.provider(name), settings))) as other:
             other.interactive = False
             with suppress(FactoryWagerError):  # its own section says why
                 return {(info.service, info.name) for info in (yield from other.list())}
@@ -357,7 +364,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
 
     try:
         others, is_stable = list_other_local_stores(operations.name), is_remembered(settings)
-    except FactoryWagerError:  # `_choice` reports it
+    except FactoryWagerError:  # `_check_auto_selection` reports it
         return []
     if not others or (settings.named_store is not None and is_stable):
         return []
@@ -382,7 +389,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
     return [Diagnosis("note", "two stores", detail, hint)]
 
 
-def _round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
+def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
     ref = Ref(DOCTOR, f"round-trip-{secrets.token_hex(8)}")
     value = Secret(secrets.token_hex(32))
     operations = operations.internally("round trip")

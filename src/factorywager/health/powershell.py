@@ -8,7 +8,7 @@ from contextlib import suppress
 from ..model.powershell import HOOK_LINE, may_be_powershell
 from ..model.settings import POWERSHELL_PID
 from ..stores.abilities import Diagnosis
-from ..transports.files.reading import read_found
+from ..transports.files.reading import read_regular_file
 
 
 def check_powershell() -> list[Diagnosis]:
@@ -25,6 +25,6 @@ def _has_hook_run() -> bool:
     """A nested PowerShell inherits the variable but has the alias again; only Linux lets us see that cheaply."""
     parent = os.getppid()
     with suppress(OSError):
-        if read_found(f"/proc/{parent}/comm", 64).strip() == b"pwsh":
+        if read_regular_file(f"/proc/{parent}/comm", 64).strip() == b"pwsh":
             return os.environ.get(POWERSHELL_PID) == str(parent)
     return POWERSHELL_PID in os.environ

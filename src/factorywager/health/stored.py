@@ -6,15 +6,15 @@ import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ..audit.switching import directory
+from ..audit.switching import get_log_directory
 from ..audit.verifying import verify
-from ..audit.writing import look
+from ..audit.writing import read_log_state
 from ..errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError
 from ..flow import Flow
 from ..project import folders, trust
 from ..stores.abilities import Diagnosis
-from ..stores.registry import PROVIDERS, Registry, opened
-from ..team_admin.team import Teams
+from ..stores.registry import PROVIDERS, Registry, open_provider
+from ..team_admin.team import TeamOperations
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
@@ -27,7 +27,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     """Find the files that cannot be read, or not whole."""
 
     def on(name: str, act: Callable[[Operations], Flow[T]]) -> Flow[T]:
-        other = operations.on(opened(registry.provider(name), settings))
+        other = operations.on(open_provider(registry.provider(name), settings))
         try:
             return (yield from act(other))
         finally:
@@ -35,10 +35,10 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
 
     found = []
     for what, examined in (
-        ("audit log", _audit_log(on)),
-        ("team", _team(on)),
-        ("project", _project()),
-        ("stores.toml", _stores()),
+        ("audit log", _check_audit_log(on)),
+        ("team", _check_team_file(on)),
+        ("project", _check_manifest()),
+        ("stores.toml", _check_stores_file()),
     ):
         try:
             found += yield from examined
@@ -49,9 +49,9 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     found += [
         Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} elsewhere, {remedy}", True)
         for damaged, remedy in (
-            (trust.damaged(), "then run `fw allow` in the project directory to recreate it"),
+            (trust.list_damaged_records(), "then run `fw allow` in the project directory to recreate it"),
             (
-                folders.damaged(),
+                folders.list_damaged_records(),
                 "then run `fw init` in the project directory to create a manifest",
             ),
         )
@@ -60,9 +60,9 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     return found
 
 
-def _audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
-    path = directory()
-    state = look(path) if os.path.exists(path) else None
+def _check_audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+    path = get_log_directory()
+    state = read_log_state(path) if os.path.exists(path) else None
     if state is None:
         return []
     verdict = yield from on(state.store, lambda keeper: verify(keeper, path, state))
@@ -72,34 +72,36 @@ def _audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     ]
 
 
-def _team(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+def _check_team_file(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     from ..stores.team.place import find
 
     path = find("")
     if not os.path.exists(path):
         return []
-    team = yield from on("team", lambda operations: Teams(operations).status())
+    team = yield from on("team", lambda operations: TeamOperations(operations).status())
     hint = "run `fw team repair` to restore it from the last git commit"
     return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
         Diagnosis("ok", "team", f"{path} is intact")
     ]
 
 
-def _project() -> Flow[list[Diagnosis]]:
-    from ..project.location import started_from
+def _check_manifest() -> Flow[list[Diagnosis]]:
+    from ..project.location import resolve_start_directory
     from ..project.manifest_search import ManifestSearch
 
     yield from ()
     try:
-        files = ManifestSearch(started_from(None), os.environ)
+        files = ManifestSearch(resolve_start_directory(None), os.environ)
     except NotFoundError:
         return []
-    files.base()
+    files.list_base_layers()
     return [Diagnosis("problem", "project", str(each), "fix that line", True) for each in files.problems]
 
 
-def _stores() -> Flow[list[Diagnosis]]:
-    from ..stores.command.provider import providers
+def _check_stores_file() -> Flow[list[Diagnosis]]:
+    from ..stores.command.provider import load_command_providers
 
     yield from ()
-    return [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := providers()) else []
+    return (
+        [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := load_command_providers()) else []
+    )

@@ -12,7 +12,7 @@ from functools import partial
 from time import time
 from typing import TYPE_CHECKING, Any, Final
 
-from ..chain.links import Context, Onward
+from ..chain.links import CallNext, OperationContext
 from ..errors import UnavailableError
 from ..flow import Flow
 from ..model.home import records_home
@@ -21,9 +21,9 @@ from ..stores.provider import is_native
 from ..stores.store import Store
 
 if TYPE_CHECKING:
-    from .archived import Archived
+    from .archived import HistoryStore
 
-ROOM: Final = "history"
+RECORD_KIND: Final = "history"
 BACKDATED: Final = "backdated"  # an empty file: see `has_backdated`
 
 _ALWAYS: Final = frozenset(
@@ -32,7 +32,7 @@ _ALWAYS: Final = frozenset(
 _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
 
 
-class History:
+class HistoryMiddleware:
     """The middleware that adds previous versions and expiry dates to a keyring.
 
     Args:
@@ -44,13 +44,13 @@ class History:
 
     def __init__(self, keeping: bool) -> None:
         self.keeping = keeping
-        self._archived: dict[Store, Archived] = {}
+        self._archived: dict[Store, HistoryStore] = {}
         self._dates: dict[str, str] = {}
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         if not context.cached:
             context.view = partial(self._view, operation.verb)
-        return onward()
+        return call_next()
 
     def close(self) -> None:
         """Close what was opened; the next operation opens it again."""
@@ -59,30 +59,30 @@ class History:
 
     def _view(self, verb: Verb, store: Store) -> Store:
         """The store, or the store with its history if that matters to ``verb``."""
-        if not hasattr(store, "versions") and is_native(store.name) and self._matters(verb, store.name):
-            return self._of(store)
+        if not hasattr(store, "versions") and is_native(store.name) and self._needs_history(verb, store.name):
+            return self._wrap_store(store)
         return store
 
-    def _matters(self, verb: Verb, store: str) -> bool:
+    def _needs_history(self, verb: Verb, store: str) -> bool:
         """For a list, whether any entry has a date in the archive; for a read, whether an expiry date has passed."""
         if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(dates_file(store))):
             return True
-        first = first_date(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
+        first = read_earliest_expiry(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
         return first is not None and (verb not in _READING or first <= time())
 
-    def _of(self, store: Store) -> Archived:
+    def _wrap_store(self, store: Store) -> HistoryStore:
         archived = self._archived.get(store)
         if archived is None:
-            from .archived import Archived
+            from .archived import HistoryStore
 
-            archived = self._archived.setdefault(store, Archived(store, keeping=self.keeping))
+            archived = self._archived.setdefault(store, HistoryStore(store, keeping=self.keeping))
         return archived
 
 
 def dates_file(store: str) -> str:
     """The empty file whose time is the first expiry date of a store's entries; an empty text without a home."""
     try:
-        return f"{records_home(ROOM, store)}{os.sep}dates"
+        return f"{records_home(RECORD_KIND, store)}{os.sep}dates"
     except UnavailableError:
         return ""
 
@@ -92,7 +92,7 @@ def has_backdated(file: str) -> bool:
     return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED}")
 
 
-def first_date(path: str) -> float | None:
+def read_earliest_expiry(path: str) -> float | None:
     """The first expiry date, in seconds since 1970; ``None`` if there is none.  Takes 2 µs, and opens nothing."""
     try:
         return os.stat(path).st_mtime

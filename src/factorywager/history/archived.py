@@ -23,26 +23,26 @@ from ..model import Ref, Secret
 from ..model.home import records_home
 from ..model.ref import TEAM, is_reserved
 from ..stores.store import Options, Store, Terms
-from . import ROOM, dates_file, first_date, has_backdated
+from . import RECORD_KIND, dates_file, has_backdated, read_earliest_expiry
 
 if TYPE_CHECKING:
     from datetime import datetime
 
     from ..model.info import Info, Version
     from ..stores.abilities import Former, Formers
-    from .archive import Archive, Backdate, Date
+    from .archive import Backdate, ExpiryRecord, HistoryArchive
 
 # The abilities that verbs look for before they write; a dry run looks for the last.
-_TRAITS: Final = ("options", "text_only", "rehearse")
+_FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable")
 
 # A date belongs to an earlier value if the entry was written later by more than this: some stores keep whole seconds.
-_LATER: Final = 2.0
+_TIMESTAMP_TOLERANCE: Final = 2.0
 
 # A value that cannot be read can be replaced all the same, and only then can it not be kept.
 _UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)
 
 
-class Archived:
+class HistoryStore:
     """Wraps a keyring with a `HistoryArchive`, for verbs that change a secret or read its history.
 
     Writing and deleting succeed even if the archive fails: then there is a `HistoryWarning`, or an error if an expiry
@@ -62,7 +62,7 @@ class Archived:
         self._keeping = keeping
         # as attributes, where `isinstance` finds them: this has an ability only if the store has it
         own = vars(self)
-        own.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
+        own.update({trait: getattr(store, trait) for trait in _FORWARDED_ATTRIBUTES if hasattr(store, trait)})
         for ability, method in (
             ("list", self._list),
             ("list_matching", self._list_matching),
@@ -83,23 +83,27 @@ class Archived:
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         value = yield from self._store.get(ref, terms)
         if value is not None:
-            yield from self._date(ref.service, {ref.name: value}, terms)
+            yield from self._apply_expiries(ref.service, {ref.name: value}, terms)
         return value
 
     def _get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[Any]:
-        values = yield from self._many.get_many(service, names, terms)
-        yield from self._date(service, values, terms)
+        values = yield from self._untyped_store.get_many(service, names, terms)
+        yield from self._apply_expiries(service, values, terms)
         return values
 
     def _list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        infos = yield from self._many.list(service, terms)
-        dates = yield from self._dates(terms)
+        infos = yield from self._untyped_store.list(service, terms)
+        dates = yield from self._read_expiries(terms)
         infos = [info._replace(expires=_expiry(info, dates.get(Ref(info.service, info.name)))) for info in infos]
         return (yield from self._apply_backdates(infos, terms))
 
     def _list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[list[Info]]:
         """Without expiry dates: it is for choosing an entry, and reading that one returns its date."""
-        return (yield from self._apply_backdates((yield from self._many.list_matching(service, accepts, terms)), terms))
+        return (
+            yield from self._apply_backdates(
+                (yield from self._untyped_store.list_matching(service, accepts, terms)), terms
+            )
+        )
 
     def _apply_backdates(self, infos: Sequence[Info], terms: Terms) -> Flow[list[Info]]:
         backdates = yield from self._read_backdates(terms)
@@ -107,9 +111,9 @@ class Archived:
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         if self._keeping:
-            yield from self._keep(ref.service, {ref.name: value}, terms)
+            yield from self._archive_replaced(ref.service, {ref.name: value}, terms)
         yield from self._store.set(ref, value, terms, options._replace(expires=None))
-        yield from self._redate(ref.service, (ref.name,), options.expires, terms)
+        yield from self._update_dates(ref.service, (ref.name,), options.expires, terms)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         deleted = yield from self._store.delete(ref, terms)
@@ -118,20 +122,20 @@ class Archived:
 
     def _set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[Any]:
         if self._keeping:
-            yield from self._keep(service, values, terms)
-        yield from self._many.set_many(service, values, terms, options._replace(expires=None))
-        yield from self._redate(service, tuple(values), options.expires, terms)
+            yield from self._archive_replaced(service, values, terms)
+        yield from self._untyped_store.set_many(service, values, terms, options._replace(expires=None))
+        yield from self._update_dates(service, tuple(values), options.expires, terms)
 
     def _set_each(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[Any]:
         if self._keeping:
-            yield from self._keep(service, values, terms)
-        outcomes = yield from self._many.set_each(service, values, terms, options._replace(expires=None))
+            yield from self._archive_replaced(service, values, terms)
+        outcomes = yield from self._untyped_store.set_each(service, values, terms, options._replace(expires=None))
         stored = tuple(name for name, error in outcomes.items() if error is None)
-        yield from self._redate(service, stored, options.expires, terms)
+        yield from self._update_dates(service, stored, options.expires, terms)
         return outcomes
 
     def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        yield from self._many.delete_many(service, names, terms)
+        yield from self._untyped_store.delete_many(service, names, terms)
         yield from self._forget(service, names, terms)
 
     # --- versions -----------------------------------------------------------------------------
@@ -140,7 +144,7 @@ class Archived:
         """The versions, the oldest first; none of them is the current one if another program has deleted the entry."""
         from ..model import Version
 
-        past = yield from self._archive.past(ref, terms)
+        past = yield from self._archive.read_history(ref, terms)
         found = list(past.versions)
         try:
             value = yield from self._store.get(ref, terms)
@@ -182,9 +186,9 @@ class Archived:
             raise no_version(self.name, ref, number)
         try:
             info = yield from self._info(ref, terms)
-            yield from self._keep(ref.service, {ref.name: value}, terms)
+            yield from self._archive_replaced(ref.service, {ref.name: value}, terms)
             yield from self._store.set(ref, value, terms, Options())
-            yield from self._redate(ref.service, (ref.name,), info and info.expires, terms)
+            yield from self._update_dates(ref.service, (ref.name,), info and info.expires, terms)
         finally:
             value.wipe()
 
@@ -209,21 +213,21 @@ class Archived:
     # --- within -------------------------------------------------------------------------------
 
     @property
-    def _many(self) -> Any:
+    def _untyped_store(self) -> Any:
         """The store, for abilities that were looked for before."""
         return self._store
 
     @cached_property
-    def _archive(self) -> Archive:
-        from .archive import Archive
+    def _archive(self) -> HistoryArchive:
+        from .archive import HistoryArchive
 
-        return Archive(records_home(ROOM, self.name), self._store)
+        return HistoryArchive(records_home(RECORD_KIND, self.name), self._store)
 
-    def _keep(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+    def _archive_replaced(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Keep the values that these replace, unless they are the same."""
         if is_reserved(service):
             return
-        former = yield from self._former(service, list(values), terms)
+        former = yield from self._read_current(service, list(values), terms)
         other: dict[str, Secret] = {}
         try:
             other = {name: value for name, value in former.items() if value != values[name]}
@@ -236,9 +240,9 @@ class Archived:
             for value in former.values():
                 value.wipe()
 
-    def _former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Mapping[str, Secret]]:
+    def _read_current(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Mapping[str, Secret]]:
         if len(names) > 1 and hasattr(self._store, "get_many"):
-            found: Mapping[str, Secret] = yield from self._many.get_many(service, names, terms)
+            found: Mapping[str, Secret] = yield from self._untyped_store.get_many(service, names, terms)
             return found
         read: dict[str, Secret] = {}
         for name in names:
@@ -252,7 +256,7 @@ class Archived:
 
     def _forget(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
         """Remove the history of entries that are deleted, if there is any."""
-        if is_reserved(service) or not self._is_kept():
+        if is_reserved(service) or not self._has_archive():
             return
         try:
             yield from self._archive.forget(service, names, terms)
@@ -260,14 +264,14 @@ class Archived:
             what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} secrets in {service}"
             warn(f"could not remove the previous versions of {what}: {understood(error)}", HistoryWarning)
 
-    def _redate(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+    def _update_dates(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Update the dates of entries that were just written."""
         file = dates_file(self.name)
         if names and has_backdated(file) and (service == TEAM or not is_reserved(service)):
             with suppress(StoreError, ImportError, OSError):  # the store's own date outdates the record a second later
                 yield from self._archive.backdate(service, names, None, terms)
-        if names and (expires is not None or first_date(file) is not None):
-            yield from self._expire(service, names, expires, terms)
+        if names and (expires is not None or read_earliest_expiry(file) is not None):
+            yield from self._save_expiry(service, names, expires, terms)
 
     def _read_backdates(self, terms: Terms) -> Flow[Mapping[Ref, Backdate]]:
         if not has_backdated(dates_file(self.name)):
@@ -278,14 +282,14 @@ class Archived:
             warn(f"cannot read the original dates of restored secrets: {understood(error)}", HistoryWarning)
             return {}
 
-    def _expire(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+    def _save_expiry(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Keep the expiry date of entries that were written, or remove it if they have none.
 
         Raises:
             StoreError: it cannot be kept.  A user who sets a date relies on the warning.
         """
         try:
-            yield from self._archive.date(service, names, expires, terms)
+            yield from self._archive.set_expiry(service, names, expires, terms)
         except (StoreError, ImportError, OSError) as error:
             reason = understood(error)
             if expires is not None:
@@ -296,27 +300,27 @@ class Archived:
             what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} secrets in {service}"
             warn(f"could not remove the old expiry date of {what}: {reason}", HistoryWarning)
 
-    def _date(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+    def _apply_expiries(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Give values that were read the dates on which they expired."""
         from datetime import UTC, datetime
 
         now = datetime.now(UTC)
-        dates = yield from self._dates(terms)
+        dates = yield from self._read_expiries(terms)
         if any((date := dates.get(Ref(service, name))) is not None and date.expires <= now for name in values):
             expires = {info.name: info.expires for info in (yield from self._list(service, terms))}
             for name, value in values.items():
                 value.expires = expires.get(name)
 
-    def _dates(self, terms: Terms) -> Flow[Mapping[Ref, Date]]:
-        if first_date(dates_file(self.name)) is None:
+    def _read_expiries(self, terms: Terms) -> Flow[Mapping[Ref, ExpiryRecord]]:
+        if read_earliest_expiry(dates_file(self.name)) is None:
             return {}
         try:
-            return (yield from self._archive.dates(terms))
+            return (yield from self._archive.read_expiries(terms))
         except (StoreError, ImportError, OSError) as error:
             warn(f"cannot read the expiry dates for the {self.name} store: {understood(error)}", HistoryWarning)
             return {}
 
-    def _is_kept(self) -> bool:
+    def _has_archive(self) -> bool:
         """Whether there is an archive.  Opening it would take as long as opening the vault."""
         file = dates_file(self.name)
         return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}vault.header")
@@ -336,8 +340,10 @@ def _apply_backdate(info: Info, date: Backdate | None) -> Info:
     return info._replace(modified=date.written, created=info.created and min(info.created, date.written))
 
 
-def _expiry(info: Info, date: Date | None) -> datetime | None:
+def _expiry(info: Info, date: ExpiryRecord | None) -> datetime | None:
     """The date, if it belongs to the present value."""
-    if date is None or (info.modified is not None and (info.modified - date.since).total_seconds() > _LATER):
+    if date is None or (
+        info.modified is not None and (info.modified - date.since).total_seconds() > _TIMESTAMP_TOLERANCE
+    ):
         return None
     return date.expires

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 WHOLE: Final = "value"  # the name of the only part of a value that has no parts
 
-_OF_A_URL: Final = ("scheme", "username", "password", "hostname", "port", "path", "query", "fragment")
+_URL_PARTS: Final = ("scheme", "username", "password", "hostname", "port", "path", "query", "fragment")
 
 
 class ValuePart(NamedTuple):
@@ -43,7 +43,7 @@ def compare(one: Secret, other: Secret, prints: Fingerprints) -> list[ValuePart]
     .. versionadded:: 1.4
     """
     with one.lease() as first, other.lease() as second:
-        for parts_of in (_json, _url):
+        for parts_of in (_split_json, _split_url):
             left, right = parts_of(bytes(first)), parts_of(bytes(second))
             if left and right:
                 break
@@ -60,7 +60,7 @@ def compare(one: Secret, other: Secret, prints: Fingerprints) -> list[ValuePart]
     ]
 
 
-def _json(value: bytes) -> dict[str, bytes]:
+def _split_json(value: bytes) -> dict[str, bytes]:
     """Each text, number or other leaf of a JSON document, by its pointer; nothing unless it is an object or array."""
     import json
 
@@ -82,13 +82,13 @@ def _json(value: bytes) -> dict[str, bytes]:
     return found
 
 
-def _url(value: bytes) -> dict[str, bytes]:
+def _split_url(value: bytes) -> dict[str, bytes]:
     """The parts of a URL with a host; nothing if it is none."""
     from urllib.parse import urlsplit
 
     try:
         url = urlsplit(value.decode())
-        parts = {name: getattr(url, name) for name in _OF_A_URL}
+        parts = {name: getattr(url, name) for name in _URL_PARTS}
     except ValueError:
         return {}
     if not (url.scheme and url.hostname):

@@ -23,17 +23,17 @@ from ..errors import (
 from ..flow import Flow, Work
 from ..model import Secret
 from ..model.shell import format_clock_advice
-from ..stores.aws.answers import ENDED
-from ..stores.aws.forms import FormClient, element
+from ..stores.aws.answers import EXPIRED_SESSION_ERRORS
+from ..stores.aws.forms import FormClient, find_xml_text
 from ..stores.aws.identity import TOKENS, AwsAccess, AwsIdentity
-from ..stores.aws.stored_key import stored_key
-from ..stores.rest import Answer
+from ..stores.aws.stored_key import parse_stored_key
+from ..stores.rest import RestResponse
 from ..stores.store import Terms
-from .lease import Auth, Granted, TimedLender
+from .lease import AuthLookup, ExpiringLeaseIssuer, LeaseGrant
 
 _HOUR: Final = 3600
 # A RoleSessionName, as botocore describes AssumeRole
-_LONGEST_NAME: Final = 64
+_MAX_SESSION_NAME: Final = 64
 _NOT_IN_NAMES: Final = re.compile(r"[^\w+=,.@-]+", re.A)
 _NAMES: Final = {
     "aws_access_key_id": "AccessKeyId",
@@ -44,7 +44,7 @@ _NAMES: Final = {
 # What AWS answers, by its code and text; the error; and what helps.  Botocore's description of STS has the codes.  AWS
 # documents no texts: these are what its clients report, and they are only compared, because they may quote what was
 # sent.
-_REFUSALS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
+_STS_ERRORS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
     (
         "RequestExpired|RequestTimeTooSkewed|Signature expired|Signature not yet current",
         AuthenticationError,
@@ -133,18 +133,18 @@ _REFUSALS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
 )
 
 
-class AwsLender(TimedLender):
+class AwsLeaseIssuer(ExpiringLeaseIssuer):
     """A `LeaseIssuer` for AWS STS sessions.
 
     Args:
         means: the source's ``aws`` table.
     """
 
-    def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str], auth: Auth | None) -> None:
+    def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str], auth: AuthLookup | None) -> None:
         super().__init__("AWS", means.get("duration", _HOUR))
         self._role: str | None = means.get("role")
         self._name = (self._role or "").rpartition("/")[2]
-        self._means = means
+        self._config = means
         self._environment = environment
         self._auth = auth
         self._is_stored = False
@@ -155,24 +155,24 @@ class AwsLender(TimedLender):
         self._identity.client.close()
         self._identity.forget()
 
-    def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
-        request = self._request()
-        access = yield from self._access(terms)
+    def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
+        request = self._build_request()
+        access = yield from self._get_access(terms)
         answer = yield from self._ask(access, request, terms)
-        if answer.kind in ENDED and (yield from self._identity.discard_session(access, terms)):
-            answer = yield from self._ask((yield from self._access(terms)), request, terms)
+        if answer.kind in EXPIRED_SESSION_ERRORS and (yield from self._identity.discard_session(access, terms)):
+            answer = yield from self._ask((yield from self._get_access(terms)), request, terms)
         if answer.kind:
-            raise self._refused(answer)
+            raise self._translate_error(answer)
         text = answer.body["text"]
-        values = {name: element(text, member) for name, member in _NAMES.items()}
+        values = {name: find_xml_text(text, member) for name, member in _NAMES.items()}
         if not all(values.values()):
             raise CorruptError(
-                f"the response from AWS does not contain a {self._what}",
+                f"the response from AWS does not contain a {self._description}",
                 hint="check AWS_ENDPOINT_URL_STS and your proxy settings",
             )
-        return self._granted(values, min(self._seconds, _left(element(text, "Expiration"))))
+        return self._build_grant(values, min(self._seconds, _seconds_until(find_xml_text(text, "Expiration"))))
 
-    def _ask(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[Answer]:
+    def _ask(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
         """The answer of STS to the request, with an MFA code if the profile has a device."""
         serial = access.mfa_serial
         if serial is None:
@@ -187,39 +187,39 @@ class AwsLender(TimedLender):
                 error.hint = "run the command in a terminal, with prompts enabled"
                 raise
             if not answer.kind:
-                warn(f"created a {self._what} without MFA, because prompting is not possible", FallbackWarning)
+                warn(f"created a {self._description} without MFA, because prompting is not possible", FallbackWarning)
             return answer
         answer = yield from self._send(access, {**request, "SerialNumber": serial, "TokenCode": code}, terms)
         if "MultiFactorAuthentication" in answer.message:
             raise explain_rejected_code()
         return answer
 
-    def _send(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[Answer]:
+    def _send(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
         repeats = "TokenCode" not in request  # AWS accepts a code once
         try:
             return (yield from self._forms.ask(access, request, terms.deadline, repeats=repeats))
         except (DeadlineError, UnavailableError) as error:
-            error.message = f"cannot create a {self._what}: {error.message}"
+            error.message = f"cannot create a {self._description}: {error.message}"
             raise
 
     @property
-    def _what(self) -> str:
+    def _description(self) -> str:
         return f"session for AWS role {self._name}" if self._role else "session for your AWS access key"
 
-    def _access(self, terms: Terms) -> Flow[AwsAccess]:
+    def _get_access(self, terms: Terms) -> Flow[AwsAccess]:
         """The login that asks for the session."""
         found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
         self._is_stored = found is not None
         if found is None:
             return (yield from self._identity.access(terms))
         try:
-            return self._identity.of_key(stored_key(found))
+            return self._identity.build_access_for_key(parse_stored_key(found))
         finally:
             found.wipe()
 
-    def _request(self) -> dict[str, str]:
+    def _build_request(self) -> dict[str, str]:
         duration = {"DurationSeconds": str(int(self._seconds))}
-        external, policies = self._means.get("external_id"), self._means.get("policies", ())
+        external, policies = self._config.get("external_id"), self._config.get("policies", ())
         if self._role is None:
             if external or policies:
                 raise ArgumentValueError(
@@ -229,16 +229,16 @@ class AwsLender(TimedLender):
         return {
             "Action": "AssumeRole",
             "RoleArn": self._role,
-            "RoleSessionName": _session_name(self._environment),
+            "RoleSessionName": _get_session_name(self._environment),
             **({"ExternalId": external} if external else {}),
             **{f"PolicyArns.member.{at}.arn": policy for at, policy in enumerate(policies, 1)},
             **duration,
         }
 
-    def _refused(self, answer: Answer) -> FactoryWagerError:
+    def _translate_error(self, answer: RestResponse) -> FactoryWagerError:
         said = f"{answer.kind}: {answer.message}"
         words = {
-            "what": self._what,
+            "what": self._description,
             "role": self._role,
             "name": self._name,
             "key": "run `aws sts get-caller-identity` to check your credentials",
@@ -246,15 +246,17 @@ class AwsLender(TimedLender):
         }
         if self._is_stored:
             words["key"] = words["again"] = "store a valid access key in the secret that `auth.key` refers to"
-        for pattern, kind, message, hint in _REFUSALS:
+        for pattern, kind, message, hint in _STS_ERRORS:
             if re.search(pattern, said):
                 return kind(message.format_map(words), hint=hint.format_map(words))
         return PlatformError(
-            f"AWS rejected the request for a {self._what}", hint="look for the reason in CloudTrail", native=answer.kind
+            f"AWS rejected the request for a {self._description}",
+            hint="look for the reason in CloudTrail",
+            native=answer.kind,
         )
 
 
-def _session_name(environment: Mapping[str, str]) -> str:
+def _get_session_name(environment: Mapping[str, str]) -> str:
     """Whose session it is, for CloudTrail.  Policies may demand a certain name, which AWS's variable has."""
     said = environment.get("AWS_ROLE_SESSION_NAME")
     if said:
@@ -266,10 +268,10 @@ def _session_name(environment: Mapping[str, str]) -> str:
         user = getuser()
     except (KeyError, OSError):  # in a container, for example
         user = "factorywager"
-    return _NOT_IN_NAMES.sub("-", f"{user}@{gethostname()}")[:_LONGEST_NAME]
+    return _NOT_IN_NAMES.sub("-", f"{user}@{gethostname()}")[:_MAX_SESSION_NAME]
 
 
-def _left(moment: str) -> float:
+def _seconds_until(moment: str) -> float:
     """Seconds until a moment as AWS writes it.
 
     Raises:

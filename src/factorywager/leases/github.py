@@ -32,19 +32,21 @@ from ..flow import Flow, Pause
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.shell import format_clock_advice, redirect_input
-from ..stores.origin import origin
-from ..stores.remote import Quiet, insist
+from ..stores.origin import parse_origin
+from ..stores.remote import Throttle, send_with_retries
 from ..stores.store import Terms
-from ..transports.http import Client, Http, Reply
+from ..transports.http import HttpClient, HttpRequest, HttpResponse
 from ..transports.http_message import Headers
-from .lease import Auth, Granted, TimedLender
+from .lease import AuthLookup, ExpiringLeaseIssuer, LeaseGrant
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
-_LASTS: Final = 3600  # seconds of every token
-_SETTLES: Final = 5  # seconds in which GitHub may not know a new token everywhere (github.com/octokit/auth-app.js)
-_PUBLIC: Final = "https://api.github.com"
+_TOKEN_LIFETIME: Final = 3600  # seconds of every token
+_PROPAGATION_DELAY: Final = (
+    5  # seconds in which GitHub may not know a new token everywhere (github.com/octokit/auth-app.js)
+)
+_PUBLIC_API: Final = "https://api.github.com"
 _KEY: Final = re.compile(r"-----BEGIN (?:RSA )?PRIVATE KEY-----(.+?)-----END (?:RSA )?PRIVATE KEY-----", re.DOTALL)
 _BREAKS: Final = re.compile(r"\\+[rn]|\s")
 _LEVELS: Final = ("read", "write", "admin")
@@ -67,7 +69,7 @@ class GitHubAnswer(NamedTuple):
         return str(self.body.get("message", ""))
 
     @property
-    def passing(self) -> bool:
+    def retryable(self) -> bool:
         return self.failure is not None or self.status >= 500
 
     @property
@@ -83,39 +85,39 @@ class GitHubAnswer(NamedTuple):
         return 60.0 if self.status == 429 or "rate limit" in self.message else None
 
 
-class GitHubLender(TimedLender):
+class GitHubLeaseIssuer(ExpiringLeaseIssuer):
     """A `LeaseIssuer` for the installation tokens of a GitHub App.
 
     The lease's key holds the token. Until there is one, it holds the time at which the token would expire.
     """
 
-    def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str], auth: Auth | None) -> None:
-        super().__init__("GitHub", _LASTS)
-        self._known = known
+    def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str], auth: AuthLookup | None) -> None:
+        super().__init__("GitHub", _TOKEN_LIFETIME)
+        self._config = known
         self._auth = auth
-        self._client = Client()
-        self._quiet = Quiet()
-        self._url = api_of(known.get("server", ""))
+        self._client = HttpClient()
+        self._quiet = Throttle()
+        self._url = get_api_url(known.get("server", ""))
 
     def close(self) -> None:
         self._client.close()
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         for name, example in (("app", "Iv23liExample"), ("account", "acme")):
-            if not self._known.get(name):
+            if not self._config.get(name):
                 raise ArgumentValueError(
                     f"the GitHub lease is missing `{name}`",
                     hint=f'add it in factorywager.toml, for example: github = {{ {name} = "{example}" }}',
                 )
         for name in ("repositories", "permissions"):
-            if name in self._known and not self._known[name]:
+            if name in self._config and not self._config[name]:
                 raise ArgumentValueError(
                     f"`{name}` is empty in the GitHub lease",
                     hint=f"remove `{name}` to give the token all of the app's {name}",
                 )
         return (yield from super().begin(terms))
 
-    def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
+    def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
         if found is None:
             raise ArgumentValueError(
@@ -123,36 +125,36 @@ class GitHubLender(TimedLender):
                 hint='add it in factorywager.toml, for example: auth = { key = "store:github-app" }',
             )
         try:
-            signed = signed_in(self._known["app"], private_key(found), time.time())
+            signed = create_app_jwt(self._config["app"], load_private_key(found), time.time())
         finally:
             found.wipe()
-        installation = yield from self._installation(signed, terms)
-        asked = {name: self._known[name] for name in ("repositories", "permissions") if name in self._known}
+        installation = yield from self._find_installation(signed, terms)
+        asked = {name: self._config[name] for name in ("repositories", "permissions") if name in self._config}
         url = f"/app/installations/{installation['id']}/access_tokens"
         answer = yield from self._ask("POST", url, signed, terms, asked)
         if answer.status == 422:
-            raise self._beyond(answer, installation.get("permissions") or {})
+            raise self._permission_error(answer, installation.get("permissions") or {})
         if answer.status != 201:
-            raise self._refused(answer)
+            raise self._translate_error(answer)
         try:
             token, until = answer.body["token"], datetime.fromisoformat(answer.body["expires_at"]).timestamp()
         except (KeyError, TypeError, ValueError):
-            raise self._odd() from None
+            raise self._unexpected_response_error() from None
         kept = Secret(dumps({"token": token, "at": int(time.time())}))
-        return Granted({"token": Secret(token)}, kept, until - answer.headers.now)
+        return LeaseGrant({"token": Secret(token)}, kept, until - answer.headers.now)
 
-    def _installation(self, signed: str, terms: Terms) -> Flow[Mapping[str, Any]]:
+    def _find_installation(self, signed: str, terms: Terms) -> Flow[Mapping[str, Any]]:
         """The app's installation on the account."""
-        account = quote(self._known["account"], safe="")
+        account = quote(self._config["account"], safe="")
         answer = yield from self._ask("GET", f"/users/{account}/installation", signed, terms)
         if answer.status == 404:
             answer = yield from self._ask("GET", f"/orgs/{account}/installation", signed, terms)
         if answer.status != 200:
-            raise self._refused(answer)
+            raise self._translate_error(answer)
         if "id" not in answer.body:
-            raise self._odd()
+            raise self._unexpected_response_error()
         if answer.body.get("suspended_at"):
-            raise self._suspended()
+            raise self._suspended_error()
         return answer.body
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
@@ -166,13 +168,13 @@ class GitHubLender(TimedLender):
                     hint="to revoke the token now, suspend the app's installation on GitHub",
                 )
             return
-        while time.time() < said["at"] + _LASTS:
+        while time.time() < said["at"] + _TOKEN_LIFETIME:
             answer = yield from self._ask("DELETE", "/installation/token", said["token"], terms)
             if answer.status == 204:
                 return
             if answer.status != 401:
-                raise self._refused(answer)
-            if time.time() >= said["at"] + _SETTLES:
+                raise self._translate_error(answer)
+            if time.time() >= said["at"] + _PROPAGATION_DELAY:
                 return  # it has ended
             yield Pause(1)
 
@@ -187,7 +189,7 @@ class GitHubLender(TimedLender):
 
         def send() -> Flow[GitHubAnswer]:
             try:
-                reply: Reply = yield Http(
+                reply: HttpResponse = yield HttpRequest(
                     self._client, method, self._url + path, terms.deadline, headers=headers, body=body
                 )
             except (UnavailableError, DeadlineError) as error:
@@ -200,14 +202,14 @@ class GitHubLender(TimedLender):
                 said = None
             return GitHubAnswer(reply.status, said if isinstance(said, dict) else {}, reply.headers)
 
-        return (yield from insist(send, terms.deadline, self._refused, self._quiet))[0]
+        return (yield from send_with_retries(send, terms.deadline, self._translate_error, self._quiet))[0]
 
     # --- refusals -------------------------------------------------------------------------------
 
-    def _refused(self, answer: GitHubAnswer) -> StoreError:  # noqa: PLR0911 - a table
+    def _translate_error(self, answer: GitHubAnswer) -> StoreError:  # noqa: PLR0911 - a table
         if answer.failure is not None:
             return answer.failure
-        app, account = self._known.get("app"), self._known.get("account")
+        app, account = self._config.get("app"), self._config.get("account")
         if answer.wait is not None:
             return UnavailableError.for_now(
                 "GitHub's rate limit was exceeded", hint=f"try again in {-(-int(answer.wait) // 60)} min"
@@ -219,7 +221,7 @@ class GitHubLender(TimedLender):
             )
         if answer.status == 401 and re.search(r"claim \('(iat|exp)'\)", answer.message):
             return AuthenticationError(
-                f"this machine's clock is {_difference(time.time() - answer.headers.now)} GitHub's",
+                f"this machine's clock is {_format_clock_skew(time.time() - answer.headers.now)} GitHub's",
                 hint=format_clock_advice(),
             )
         if "Integration" in answer.message:
@@ -237,7 +239,7 @@ class GitHubLender(TimedLender):
                 hint="choose `Install App` on the app's settings page",
             )
         if "suspended" in answer.message:
-            return self._suspended()
+            return self._suspended_error()
         if answer.status >= 500:
             return UnavailableError.for_now(
                 "GitHub is temporarily unavailable", hint="check www.githubstatus.com and try again later"
@@ -247,55 +249,57 @@ class GitHubLender(TimedLender):
             hint="check `server` in factorywager.toml and your proxy settings",
         )
 
-    def _beyond(self, answer: GitHubAnswer, has: Mapping[str, str]) -> StoreError:
+    def _permission_error(self, answer: GitHubAnswer, has: Mapping[str, str]) -> StoreError:
         """The error for more than the installation has."""
-        app, account = self._known["app"], self._known["account"]
+        app, account = self._config["app"], self._config["account"]
         if "repositor" in answer.message:
             return AccessDeniedError(
                 f"GitHub App {app} cannot access one or more of these repositories: "
-                f"{', '.join(self._known['repositories'])}",
+                f"{', '.join(self._config['repositories'])}",
                 hint=f"add the repositories to the app's installation on {account}, and list them without the owner "
                 f"prefix",
             )
-        wanted = self._known.get("permissions", {})
-        beyond = {name: level for name, level in wanted.items() if _level(level) > _level(has.get(name))} or wanted
+        wanted = self._config.get("permissions", {})
+        beyond = {
+            name: level for name, level in wanted.items() if _rank_permission(level) > _rank_permission(has.get(name))
+        } or wanted
         return AccessDeniedError(
             f"GitHub App {app} lacks these permissions on {account}: "
             + ", ".join(f"{name} = {level}" for name, level in beyond.items()),
             hint=f"add the permissions on the app's settings page, then approve them in the settings of {account}",
         )
 
-    def _suspended(self) -> StoreError:
+    def _suspended_error(self) -> StoreError:
         return AccessDeniedError(
-            f"GitHub App {self._known.get('app')} is suspended on {self._known.get('account')}",
+            f"GitHub App {self._config.get('app')} is suspended on {self._config.get('account')}",
             hint="unsuspend the installation in the account's or the app's settings",
         )
 
-    def _odd(self) -> StoreError:
+    def _unexpected_response_error(self) -> StoreError:
         return CorruptError(
             "unexpected response from the GitHub API",
             hint="check `server` in factorywager.toml and your proxy settings",
         )
 
 
-def api_of(server: str) -> str:
+def get_api_url(server: str) -> str:
     """The base URL of the REST API of a server; that of github.com if it is empty.
 
     Raises:
         ArgumentValueError: it is no address of a server.
     """
     if not server:
-        return _PUBLIC
-    found = origin(
+        return _PUBLIC_API
+    found = parse_origin(
         server, 443, "the address of the GitHub server", 'use the form server = "https://github.example.com"'
     )
     host = urlsplit(found).hostname or ""
     if host == "github.com":
-        return _PUBLIC
+        return _PUBLIC_API
     return f"https://api.{host}" if host.endswith(".ghe.com") else f"{found}/api/v3"
 
 
-def private_key(saved: Secret) -> RSAPrivateKey:
+def load_private_key(saved: Secret) -> RSAPrivateKey:
     """The private key in a PEM file, however its lines have been broken since.
 
     Raises:
@@ -320,7 +324,7 @@ def private_key(saved: Secret) -> RSAPrivateKey:
     return key
 
 
-def signed_in(app: str, key: RSAPrivateKey, now: float) -> str:
+def create_app_jwt(app: str, key: RSAPrivateKey, now: float) -> str:
     """The JWT by which an app signs in ("Generating a JSON Web Token (JWT) for a GitHub App", docs.github.com).
 
     It begins a minute ago, because clocks differ, and ends within the ten minutes that GitHub allows.
@@ -329,17 +333,17 @@ def signed_in(app: str, key: RSAPrivateKey, now: float) -> str:
     from cryptography.hazmat.primitives.hashes import SHA256
 
     claims = {"iat": int(now) - 60, "exp": int(now) + 540, "iss": app}
-    text = b".".join(_coded(dumps(each).encode()) for each in ({"alg": "RS256", "typ": "JWT"}, claims))
-    return b".".join((text, _coded(key.sign(text, PKCS1v15(), SHA256())))).decode()
+    text = b".".join(_encode_base64url(dumps(each).encode()) for each in ({"alg": "RS256", "typ": "JWT"}, claims))
+    return b".".join((text, _encode_base64url(key.sign(text, PKCS1v15(), SHA256())))).decode()
 
 
-def _coded(data: bytes) -> bytes:
+def _encode_base64url(data: bytes) -> bytes:
     return urlsafe_b64encode(data).rstrip(b"=")
 
 
-def _level(name: str | None) -> int:
+def _rank_permission(name: str | None) -> int:
     return _LEVELS.index(name) if name in _LEVELS else -1
 
 
-def _difference(seconds: float) -> str:
+def _format_clock_skew(seconds: float) -> str:
     return f"{abs(seconds) / 60:.0f} min {'ahead of' if seconds > 0 else 'behind'}"

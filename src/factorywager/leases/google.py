@@ -16,27 +16,27 @@ from ..errors import AccessDeniedError, ArgumentValueError, CorruptError, Platfo
 from ..flow import Flow
 from ..model import Secret
 from ..stores.google.login import CLOUD_PLATFORM, GoogleLogin
-from ..stores.google.translate import STORE, UNKNOWN_LOGIN
+from ..stores.google.translate import STORE, UNAUTHENTICATED_ERROR
 from ..stores.origin import parse_base_url
-from ..stores.rest import Access, Answer, Rest, ServiceErrors
+from ..stores.rest import RestAccess, RestClient, RestResponse, ServiceErrors
 from ..stores.store import Terms
-from .lease import Granted, TimedLender
+from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 _SERVICE: Final = "iamcredentials.googleapis.com"
-_OWN_ENDPOINT: Final = "CLOUDSDK_API_ENDPOINT_OVERRIDES_IAMCREDENTIALS"  # gcloud's
+_ENDPOINT_VARIABLE: Final = "CLOUDSDK_API_ENDPOINT_OVERRIDES_IAMCREDENTIALS"  # gcloud's
 _SCOPES: Final = "https://www.googleapis.com/auth/"
 _HOUR: Final = 3600
-_LONGEST: Final = 12 * _HOUR  # reference of the method, `lifetime`
+_MAX_LIFETIME: Final = 12 * _HOUR  # reference of the method, `lifetime`
 _REASONS: Final = ("SERVICE_DISABLED", "ACCESS_TOKEN_SCOPE_INSUFFICIENT")  # google.api.ErrorReason
 _PROJECT: Final = re.compile(r"projects/([a-z0-9-]+)")
 
 
 class _Identity:
-    """The user's login to the service; see `rest.Identity`."""
+    """The user's login to the service; see `rest.RestIdentity`."""
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         self._login = GoogleLogin(environment)
-        self._endpoint = environment.get(_OWN_ENDPOINT) or f"https://{_SERVICE}"
+        self._endpoint = environment.get(_ENDPOINT_VARIABLE) or f"https://{_SERVICE}"
         self.client = self._login.client
 
     def forget(self) -> None:
@@ -45,36 +45,36 @@ class _Identity:
     def where(self) -> None:
         """No project is asked."""
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         url = parse_base_url(
-            self._endpoint, f"the {_SERVICE} endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT][/PATH]"
+            self._endpoint, f"the {_SERVICE} endpoint", f"set {_ENDPOINT_VARIABLE} to https://HOST[:PORT][/PATH]"
         )
-        return (yield from self._login.token(terms)).at(url)
+        return (yield from self._login.token(terms)).to_bearer(url)
 
 
-class GoogleLender(TimedLender):
+class GoogleLeaseIssuer(ExpiringLeaseIssuer):
     """A `LeaseIssuer` for the access tokens of a Google Cloud service account."""
 
     def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         self._account = str(means["account"])
         self._lifetime = int(means.get("duration", _HOUR))
-        if not 0 < self._lifetime <= _LONGEST:
+        if not 0 < self._lifetime <= _MAX_LIFETIME:
             hint = "fix `duration` in factorywager.toml"
             raise ArgumentValueError("Google Cloud tokens are valid for at most 12 hours", hint=hint)
         super().__init__("Google Cloud", self._lifetime)
         self._scopes = [each if "://" in each else _SCOPES + each for each in means.get("scopes") or [CLOUD_PLATFORM]]
-        self._api = Rest(_Identity(environment), _parsed, self._error)
+        self._api = RestClient(_Identity(environment), _parse_response, self._error)
 
     def close(self) -> None:
         self._api.close()
 
-    def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
+    def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         path = f"/v1/projects/-/serviceAccounts/{quote(self._account, safe='@')}:generateAccessToken"
         asked = {"scope": self._scopes, "lifetime": f"{self._lifetime}s"}
         answer = yield from self._api.ask("POST", path, terms, asked)
         if answer.kind == "INVALID_ARGUMENT":
-            raise self._misfit()
-        if not answer.done:
+            raise self._invalid_request_error()
+        if not answer.ok:
             raise self._error(answer)
         token, ends = answer.body.get("accessToken"), answer.body.get("expireTime")
         if not isinstance(token, str) or not isinstance(ends, str):
@@ -83,9 +83,9 @@ class GoogleLender(TimedLender):
         if left <= 0:
             what = "the new token has already expired according to this machine's clock"
             raise PlatformError(what, hint="check the system clock", store=STORE)
-        return self._granted({"token": token}, left)
+        return self._build_grant({"token": token}, left)
 
-    def _misfit(self) -> ArgumentValueError:
+    def _invalid_request_error(self) -> ArgumentValueError:
         """The error for a request that the service does not accept; its text alone says which part is wrong."""
         if self._lifetime > _HOUR:
             return ArgumentValueError(
@@ -98,7 +98,7 @@ class GoogleLender(TimedLender):
             hint="check `account` and `scopes` in factorywager.toml",
         )
 
-    def _error(self, answer: Answer) -> StoreError:
+    def _error(self, answer: RestResponse) -> StoreError:
         project = _PROJECT.fullmatch(answer.message)
         denied = (
             AccessDeniedError,
@@ -109,7 +109,7 @@ class GoogleLender(TimedLender):
             STORE,
             "the IAM Credentials API",
             {
-                "UNAUTHENTICATED": UNKNOWN_LOGIN,
+                "UNAUTHENTICATED": UNAUTHENTICATED_ERROR,
                 "PERMISSION_DENIED": denied,
                 "NOT_FOUND": denied,
                 "SERVICE_DISABLED": (
@@ -128,7 +128,7 @@ class GoogleLender(TimedLender):
         return translate(answer)
 
 
-def _parsed(status: int, raw: bytes | bytearray) -> Answer:
+def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """An answer whose kind is the exact reason, if that matters here, and whose message names the project."""
     project = ""
 
@@ -140,4 +140,4 @@ def _parsed(status: int, raw: bytes | bytearray) -> Answer:
                 return detail["reason"]
         return error.get("status")
 
-    return Answer.of(status, raw, kind)._replace(message=project)
+    return RestResponse.parse(status, raw, kind)._replace(message=project)

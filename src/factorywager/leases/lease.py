@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 from ..errors import UnrevokedError
 from ..flow import Deadline, Flow
 from ..ledger.journal import Codec
-from ..ledger.records import Room
+from ..ledger.records import JournalKind
 from ..model import Secret
 from ..model.stored_format import StoredFormat
 from ..stores.store import Terms
@@ -24,7 +24,7 @@ ISSUERS: Final = {
 """The issuers that have a table of their own in a source: the name for people, and the key that says whose it is."""
 
 
-class Lease(NamedTuple):
+class LeaseRecord(NamedTuple):
     """Everything needed to find a lease again. It holds no value.
 
     Attributes:
@@ -51,14 +51,16 @@ class Lease(NamedTuple):
 
 
 FORMAT: Final = StoredFormat("the lease record", 1)
-ROOM: Final = Room("leases", "lease", Codec(FORMAT, Lease._asdict, lambda document: Lease(**document)))
+JOURNAL_KIND: Final = JournalKind(
+    "leases", "lease", Codec(FORMAT, LeaseRecord._asdict, lambda document: LeaseRecord(**document))
+)
 
 
-Auth: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
+AuthLookup: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
 """The credential that the source's table ``auth`` names by a key, such as ``key``; ``None`` if it names none."""
 
 
-class Granted(NamedTuple):
+class LeaseGrant(NamedTuple):
     """The credentials of a lease.
 
     Attributes:
@@ -72,14 +74,14 @@ class Granted(NamedTuple):
     seconds: float | None
 
 
-class Lender(Protocol):
+class LeaseIssuer(Protocol):
     """Obtains, renews and revokes one lease. Every method except `obtain` may be repeated."""
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         """The key that revokes everything obtained with it; nothing is obtained yet."""
         ...
 
-    def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
+    def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         """Obtain the credentials.
 
         Raises:
@@ -109,9 +111,9 @@ class Lender(Protocol):
         ...
 
 
-def lease_of(
+def build_lease_record(
     source: str, project: str, said: Mapping[str, Any], directory: str, environment: Mapping[str, str]
-) -> Lease:
+) -> LeaseRecord:
     """The lease that a source of a project's file describes; it is not obtained yet.
 
     Args:
@@ -119,16 +121,18 @@ def lease_of(
         directory: that of the file.
     """
     if "command" in said:
-        return Lease(source, project, "command", {"argv": said["command"], "directory": directory})
+        return LeaseRecord(source, project, "command", {"argv": said["command"], "directory": directory})
     if "path" in said:
-        from .openbao import means
+        from .openbao import build_openbao_config
 
-        return Lease(source, project, "openbao", means(said["path"], environment, said.get("request")))
+        return LeaseRecord(
+            source, project, "openbao", build_openbao_config(said["path"], environment, said.get("request"))
+        )
     kind = next(each for each in ISSUERS if each in said)
-    return Lease(source, project, kind, said[kind])
+    return LeaseRecord(source, project, kind, said[kind])
 
 
-class TimedLender:
+class ExpiringLeaseIssuer:
     """Base class for issuers that cannot revoke credentials, which expire instead.
 
     The key of such a lease is the time of its end.
@@ -147,7 +151,7 @@ class TimedLender:
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         yield from ()
-        return self._until(self._seconds)
+        return self._make_expiry_key(self._seconds)
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         yield from ()
@@ -162,14 +166,18 @@ class TimedLender:
                 hint="set a shorter `duration` in factorywager.toml to limit future leases",
             )
 
-    def _granted(self, values: Mapping[str, str], seconds: float) -> Granted:
-        return Granted({name: Secret(text) for name, text in values.items()}, self._until(seconds), seconds)
+    def _build_grant(self, values: Mapping[str, str], seconds: float) -> LeaseGrant:
+        return LeaseGrant(
+            {name: Secret(text) for name, text in values.items()}, self._make_expiry_key(seconds), seconds
+        )
 
-    def _until(self, seconds: float) -> Secret:
+    def _make_expiry_key(self, seconds: float) -> Secret:
         return Secret(str(int(time.time() + seconds)))
 
 
-def lender_of(lease: Lease, environment: Mapping[str, str], auth: Auth | None = None) -> Lender:  # noqa: PLR0911
+def create_lease_issuer(  # noqa: PLR0911
+    lease: LeaseRecord, environment: Mapping[str, str], auth: AuthLookup | None = None
+) -> LeaseIssuer:
     """The lender of a lease.
 
     Args:
@@ -178,29 +186,29 @@ def lender_of(lease: Lease, environment: Mapping[str, str], auth: Auth | None = 
     """
     match lease.kind:
         case "openbao":
-            from .openbao import OpenBao
+            from .openbao import OpenBaoLeaseIssuer
 
-            return OpenBao(lease.means, environment)
+            return OpenBaoLeaseIssuer(lease.means, environment)
         case "aws":
-            from .aws import AwsLender
+            from .aws import AwsLeaseIssuer
 
-            return AwsLender(lease.means, environment, auth)
+            return AwsLeaseIssuer(lease.means, environment, auth)
         case "azure":
-            from .azure import AzureLender
+            from .azure import AzureLeaseIssuer
 
-            return AzureLender(lease.means, environment)
+            return AzureLeaseIssuer(lease.means, environment)
         case "github":
-            from .github import GitHubLender
+            from .github import GitHubLeaseIssuer
 
-            return GitHubLender(lease.means, environment, auth)
+            return GitHubLeaseIssuer(lease.means, environment, auth)
         case "google":
-            from .google import GoogleLender
+            from .google import GoogleLeaseIssuer
 
-            return GoogleLender(lease.means, environment)
+            return GoogleLeaseIssuer(lease.means, environment)
         case "kubernetes":
-            from .kubernetes import KubernetesLender
+            from .kubernetes import KubernetesLeaseIssuer
 
-            return KubernetesLender(lease.means, environment)
-    from .command import CommandLender
+            return KubernetesLeaseIssuer(lease.means, environment)
+    from .command import CommandLeaseIssuer
 
-    return CommandLender(lease.means, environment)
+    return CommandLeaseIssuer(lease.means, environment)

@@ -13,15 +13,15 @@ from ..flow import Deadline, Flow
 from ..model import Secret
 from ..operations import Operations
 from ..stores.store import Terms
-from .lease import Auth, Lease, Lender, lender_of
-from .register import Open, Register
+from .lease import AuthLookup, LeaseIssuer, LeaseRecord, create_lease_issuer
+from .register import LeaseJournal, LeaseLedger
 
-_PATIENCE: Final = 10.0  # seconds for one renewal or revocation, and for all that earlier runs have left
-_LONGEST: Final = 30.0  # seconds between two looks at the clock
-_TOO_LATE: Final = 10.0  # seconds before its end in which a lease is given up that could not be renewed
+_TIMEOUT: Final = 10.0  # seconds for one renewal or revocation, and for all that earlier runs have left
+_MAX_SLEEP: Final = 30.0  # seconds between two looks at the clock
+_EXPIRY_MARGIN: Final = 10.0  # seconds before its end in which a lease is given up that could not be renewed
 
 
-class _Held:
+class _ActiveLease:
     """One lease of this run.
 
     Attributes:
@@ -29,22 +29,22 @@ class _Held:
         due: when it is to be renewed; ``None`` for never.
     """
 
-    def __init__(self, journal: Open, lender: Lender, key: Secret) -> None:
+    def __init__(self, journal: LeaseJournal, lender: LeaseIssuer, key: Secret) -> None:
         self.journal = journal
-        self.lender = lender
+        self.issuer = lender
         self.key = key
         self.values: Mapping[str, Secret] = {}
         self.ends: float | None = None
         self.due: float | None = None
 
-    def lasts(self, seconds: float | None) -> None:
+    def set_lifetime(self, seconds: float | None) -> None:
         """Set its end, and have it renewed after half of that time, which leaves time for a second try."""
         now = _now()
         self.ends = None if seconds is None else now + seconds
         self.due = None if seconds is None else now + seconds / 2
 
 
-class Leases:
+class LeaseManager:
     """The leases of one run.
 
     Args:
@@ -56,55 +56,57 @@ class Leases:
     """
 
     def __init__(self, operations: Operations, environment: Mapping[str, str], report: Callable[[str], None]) -> None:
-        self._register = Register(operations, environment)
+        self._ledger = LeaseLedger(operations, environment)
         self._operations = operations
         self._environment = environment
         self.report = report
-        self._held: dict[str, _Held] = {}
-        self._outdated: list[tuple[str, _Held]] = []
+        self._held: dict[str, _ActiveLease] = {}
+        self._retired: list[tuple[str, _ActiveLease]] = []
 
     def __bool__(self) -> bool:
         """Whether there is anything to revoke."""
-        return bool(self._held or self._outdated)
+        return bool(self._held or self._retired)
 
-    def obtain(self, lease: Lease, deadline: Deadline, auth: Auth | None = None) -> Flow[Mapping[str, Secret]]:
+    def obtain(
+        self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None = None
+    ) -> Flow[Mapping[str, Secret]]:
         """The values of a lease, obtained if this run does not have it yet.  They still belong to this object.
 
         Args:
-            auth: see `lender_of`.
+            auth: see `create_lease_issuer`.
 
         Raises:
             StoreError, ArgumentError: it cannot be obtained.
         """
-        held = self._held.get(lease.source) or (yield from self._obtained(lease, deadline, auth))
+        held = self._held.get(lease.source) or (yield from self._obtain_new(lease, deadline, auth))
         return held.values
 
-    def _obtained(self, lease: Lease, deadline: Deadline, auth: Auth | None) -> Flow[_Held]:
+    def _obtain_new(self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None) -> Flow[_ActiveLease]:
         if not self._held:
             yield from self._clean()
         terms = Terms(deadline, self._operations.interactive)
-        lender = lender_of(lease, self._environment, auth)
+        lender = create_lease_issuer(lease, self._environment, auth)
         key = yield from lender.begin(terms)
-        held = _Held((yield from self._register.enter(lease, key)), lender, key)
+        held = _ActiveLease((yield from self._ledger.add(lease, key)), lender, key)
         self._held[lease.source] = held  # from here on it is given back, whatever happens
         try:
             granted = yield from lender.obtain(key, terms)
             if granted.key is not key:
                 held.key = granted.key
-                yield from self._register.keep(held.journal, granted.key)
+                yield from self._ledger.replace_key(held.journal, granted.key)
         except FactoryWagerError:
-            yield from self._end(lease.source, self._held.pop(lease.source))
+            yield from self._revoke(lease.source, self._held.pop(lease.source))
             raise
         held.values = granted.values
-        held.lasts(granted.seconds)
+        held.set_lifetime(granted.seconds)
         return held
 
     def _clean(self) -> Flow[None]:
         """Revoke the leases of runs that were killed."""
-        for journal, failure in (yield from self._register.clean(Terms(Deadline(_PATIENCE), False))):
+        for journal, failure in (yield from self._ledger.revoke_orphaned(Terms(Deadline(_TIMEOUT), False))):
             if failure is not None and not isinstance(failure, UnrevokedError):
                 source = journal.items[0].source
-                self.report(f"could not revoke lease {source} from an earlier run: {failure}; {_CLEANUP}")
+                self.report(f"could not revoke lease {source} from an earlier run: {failure}; {_CLEANUP_HINT}")
 
     def renew(self, advice: str = "restart the command to get a new lease") -> Flow[list[str]]:
         """Renew the leases that are due.  One that cannot be renewed is reported once, shortly before its end.
@@ -122,55 +124,55 @@ class Leases:
                 continue
             before, why = held.ends, "the issuer cannot renew it"
             try:
-                seconds = yield from held.lender.renew(held.key, Terms(Deadline(_PATIENCE), False))
+                seconds = yield from held.issuer.renew(held.key, Terms(Deadline(_TIMEOUT), False))
             except StoreError as error:
                 why = error.message
             else:
                 if seconds is not None:
-                    held.lasts(seconds)
+                    held.set_lifetime(seconds)
             if held.ends > before + 1:  # servers count whole seconds
                 continue
             left = before - _now()
             held.due = now + max(left, 0.0) / 2
-            if left < _TOO_LATE:
+            if left < _EXPIRY_MARGIN:
                 held.due = None
                 ending.append(source)
                 self.report(f"lease {source} is about to expire: {why}; {advice}")
         return ending
 
-    def pause(self) -> float:
+    def seconds_until_renewal(self) -> float:
         """Seconds until `renew` is to be called: only a few, because the clock that counts them stops while the machine
         sleeps."""
         due = [held.due for held in list(self._held.values()) if held.due is not None]
-        return max(min([*due, _now() + _LONGEST]) - _now(), 0.0)
+        return max(min([*due, _now() + _MAX_SLEEP]) - _now(), 0.0)
 
-    def give_back(self) -> Flow[None]:
+    def revoke_all(self) -> Flow[None]:
         """Revoke all leases.  One that cannot be revoked is reported, and left to the next run."""
         for source in [*self._held]:
-            self.outdate(source)
-        yield from self.end_outdated()
-        self._register.close()
+            self.retire(source)
+        yield from self.revoke_retired()
+        self._ledger.close()
 
-    def outdate(self, source: str) -> None:
-        """Have a lease obtained anew when it is needed next; `end_outdated` revokes the one that was there."""
+    def retire(self, source: str) -> None:
+        """Have a lease obtained anew when it is needed next; `revoke_retired` revokes the one that was there."""
         held = self._held.pop(source, None)
         if held is not None:
-            self._outdated.append((source, held))
+            self._retired.append((source, held))
 
-    def end_outdated(self) -> Flow[None]:
+    def revoke_retired(self) -> Flow[None]:
         """Revoke the leases that no program needs any more."""
-        while self._outdated:
-            yield from self._end(*self._outdated.pop())
+        while self._retired:
+            yield from self._revoke(*self._retired.pop())
 
-    def _end(self, source: str, held: _Held) -> Flow[None]:
+    def _revoke(self, source: str, held: _ActiveLease) -> Flow[None]:
         try:
             with suppress(UnrevokedError):  # the guide says so, and saying it at each run would help nobody
-                yield from held.lender.revoke(held.key, Terms(Deadline(_PATIENCE), False))
-            yield from self._register.strike(held.journal)
+                yield from held.issuer.revoke(held.key, Terms(Deadline(_TIMEOUT), False))
+            yield from self._ledger.forget(held.journal)
         except StoreError as error:
-            self.report(f"could not revoke lease {source}: {error}; {_CLEANUP}")
+            self.report(f"could not revoke lease {source}: {error}; {_CLEANUP_HINT}")
         finally:
-            held.lender.close()
+            held.issuer.close()
             for value in (*held.values.values(), held.key):
                 value.wipe()
 
@@ -184,4 +186,4 @@ def _now() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-_CLEANUP: Final = "run `fw lease cleanup` to try again (the next `fw run` also does)"
+_CLEANUP_HINT: Final = "run `fw lease cleanup` to try again (the next `fw run` also does)"

@@ -22,41 +22,43 @@ from ..errors import (
 )
 from ..flow import Flow
 from ..model import Secret
-from ..stores.openbao.access import said
-from ..stores.openbao.answers import OpenBaoAnswer
+from ..stores.openbao.access import read_bao_variable
+from ..stores.openbao.answers import OpenBaoResponse
 from ..stores.openbao.place import SCHEME
 from ..stores.openbao.session import OpenBaoSession
 from ..stores.openbao.translate import STORE, translate
 from ..stores.store import Terms
-from .lease import Granted
+from .lease import LeaseGrant
 
-UNATTENDED: Final = 900  # seconds that a lease outlives a run that does not renew it: a laptop may sleep for a while
+TOKEN_TTL: Final = 900  # seconds that a lease outlives a run that does not renew it: a laptop may sleep for a while
 
 # The settings that lead to a server; none is secret.
-_REACHED: Final = (
+_CONNECTION_SETTINGS: Final = (
     *("ADDR", "AGENT_ADDR", "NAMESPACE", "CLIENT_CERT", "CLIENT_KEY"),
     *("CACERT", "CACERT_BYTES", "CAPATH", "TLS_SERVER_NAME"),
 )
-_TOKENS: Final = "auth/token/create"
+_CREATE_TOKEN_PATH: Final = "auth/token/create"  # noqa: S105
 
 
-def means(path: str, environment: Mapping[str, str], request: Mapping[str, Any] | None = None) -> dict[str, Any]:
+def build_openbao_config(
+    path: str, environment: Mapping[str, str], request: Mapping[str, Any] | None = None
+) -> dict[str, Any]:
     """The data that finds the server again, even from an environment that names a different one.
 
     Args:
         path: where the server issues credentials: ``database/creds/ROLE``, or ``openbao://HOST/database/creds/ROLE``.
         request: the data to write to this path; ``None`` if it is read instead.
     """
-    if request is None and _TOKENS in path:
+    if request is None and _CREATE_TOKEN_PATH in path:
         request = {}
     return {
         "path": path,
         "request": request,
-        "reached": {f"BAO_{name}": said(name, environment) or "" for name in _REACHED},
+        "reached": {f"BAO_{name}": read_bao_variable(name, environment) or "" for name in _CONNECTION_SETTINGS},
     }
 
 
-class OpenBao:
+class OpenBaoLeaseIssuer:
     """A `LeaseIssuer` for credentials from an OpenBao server."""
 
     def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str]) -> None:
@@ -71,9 +73,9 @@ class OpenBao:
         self._session.close()
 
     def begin(self, terms: Terms) -> Flow[Secret]:
-        body = {"ttl": f"{UNATTENDED}s", "renewable": True, "display_name": "factorywager-lease"}
-        answer = yield from self._session.ask("POST", _TOKENS, terms, dumps(body).encode())
-        if answer.says("batch tokens cannot"):
+        body = {"ttl": f"{TOKEN_TTL}s", "renewable": True, "display_name": "factorywager-lease"}
+        answer = yield from self._session.ask("POST", _CREATE_TOKEN_PATH, terms, dumps(body).encode())
+        if answer.has_error("batch tokens cannot"):
             raise AccessDeniedError(
                 "your token is a batch token, which cannot create the child token that a lease needs",
                 hint="log in with a role that has token_type=service",
@@ -82,83 +84,89 @@ class OpenBao:
         if answer.status == 403:
             raise AccessDeniedError(
                 "your token is not allowed to create the child token that a lease needs",
-                hint=f'add this rule to your policy: path "{_TOKENS}" {{ capabilities = ["update"] }}',
+                hint=f'add this rule to your policy: path "{_CREATE_TOKEN_PATH}" {{ capabilities = ["update"] }}',
                 store=STORE,
             )
-        return Secret(_token(_done(answer)))
+        return Secret(_get_token(_require_success(answer)))
 
-    def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
+    def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         token, path = key.reveal(), self._session.access.place.mount
         body = None if self._request is None else dumps(self._request).encode()
         try:
             answer = yield from self._session.ask("GET" if body is None else "POST", path, terms, body, token=token)
         except DeadlineError as error:  # the database behind the server may be unreachable
             error.message = f"cannot get credentials from {path}: {error.message}"
-            error.hint = self._by_hand(path)
+            error.hint = self._format_debug_hint(path)
             raise
         if answer.status in (400, 404):
             raise ArgumentValueError(
                 f"the server does not issue credentials at {path}",
-                hint=self._by_hand(path),
+                hint=self._format_debug_hint(path),
             )
-        _done(answer)
+        _require_success(answer)
         values = {name: each if isinstance(each, str) else dumps(each) for name, each in answer.data.items()}
         lasts = answer.body.get("lease_duration")
         if answer.body.get("lease_id"):
             self._leases.append(answer.body["lease_id"])
         if isinstance(answer.body.get("auth"), dict):
-            values["token"] = _token(answer)
+            values["token"] = _get_token(answer)
             lasts = answer.body["auth"].get("lease_duration")
             self._tokens.append(values["token"])
             if answer.body["auth"].get("orphan"):
-                yield from self._end(values["token"], terms)
+                yield from self._revoke_token(values["token"], terms)
                 raise ArgumentValueError(
                     f"{path} issues orphan tokens, which would outlive the lease",
                     hint="set orphan=false in the role",
                 )
-        seconds = min(lasts, UNATTENDED) if isinstance(lasts, int) and lasts > 0 else UNATTENDED
-        return Granted({name: Secret(text) for name, text in values.items()}, key, seconds)
+        seconds = min(lasts, TOKEN_TTL) if isinstance(lasts, int) and lasts > 0 else TOKEN_TTL
+        return LeaseGrant({name: Secret(text) for name, text in values.items()}, key, seconds)
 
-    def _by_hand(self, path: str) -> str:
+    def _format_debug_hint(self, path: str) -> str:
         return f"run `bao {'read' if self._request is None else 'write -f'} {path}` to see the server's error"
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         with suppress(StoreError):  # the user's own token: everything that it has created ends with it
-            yield from self._session.ask("POST", _RENEWS, terms, b"{}")
-        lasts = [_lasts((yield from self._session.ask("POST", _RENEWS, terms, _FOR, token=key.reveal())))]
+            yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}")
+        lasts = [
+            _get_lease_duration(
+                (yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, _RENEW_BODY, token=key.reveal()))
+            )
+        ]
         for token in self._tokens:
-            lasts.append(_lasts((yield from self._session.ask("POST", _RENEWS, terms, b"{}", token=token))))
+            lasts.append(
+                _get_lease_duration((yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}", token=token)))
+            )
         for lease in self._leases:
             body = dumps({"lease_id": lease}).encode()
             answer = yield from self._session.ask("POST", "sys/leases/renew", terms, body, token=key.reveal())
-            lasts.append(_lasts(answer))
+            lasts.append(_get_lease_duration(answer))
         return min(lasts)
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
-        yield from self._end(key.reveal(), terms)
+        yield from self._revoke_token(key.reveal(), terms)
 
-    def _end(self, token: str, terms: Terms) -> Flow[None]:
+    def _revoke_token(self, token: str, terms: Terms) -> Flow[None]:
         answer = yield from self._session.ask("POST", "auth/token/revoke-self", terms, b"{}", token=token)
         if answer.status == 403:  # one text for a token that has ended, and for one that may not do this
             answer = yield from self._session.ask("GET", "auth/token/lookup-self", terms, token=token)
             if answer.status == 403:
                 return
-            raise AccessDeniedError("the lease's token is not allowed to revoke itself", hint=_DEFAULT, store=STORE)
-        _done(answer)
+            raise AccessDeniedError("the lease's token is not allowed to revoke itself", hint=_POLICY_HINT, store=STORE)
+        _require_success(answer)
 
 
-_RENEWS: Final = "auth/token/renew-self"
-_FOR: Final = dumps({"increment": f"{UNATTENDED}s"}).encode()
-_DEFAULT: Final = "allow auth/token/revoke-self in the `default` policy"
+_RENEW_SELF_PATH: Final = "auth/token/renew-self"
+_RENEW_BODY: Final = dumps({"increment": f"{TOKEN_TTL}s"}).encode()
+_POLICY_HINT: Final = "allow auth/token/revoke-self in the `default` policy"
 
 
-def _done(answer: OpenBaoAnswer) -> OpenBaoAnswer:
-    if not answer.done:
+def _require_success(answer: OpenBaoResponse) -> OpenBaoResponse:
+    if not answer.ok:
         raise translate(answer)
     return answer
 
 
-def _token(answer: OpenBaoAnswer) -> str:
+def _get_token(answer: OpenBaoResponse) -> str:
     found = answer.body.get("auth")
     token = found.get("client_token") if isinstance(found, dict) else None
     if not isinstance(token, str):
@@ -168,10 +176,10 @@ def _token(answer: OpenBaoAnswer) -> str:
     return token
 
 
-def _lasts(answer: OpenBaoAnswer) -> float:
+def _get_lease_duration(answer: OpenBaoResponse) -> float:
     """Seconds that a renewed credential lasts."""
     if answer.status in (400, 403):
         raise AuthenticationError("the server rejected the renewal", store=STORE)
-    found = _done(answer).body
+    found = _require_success(answer).body
     lasts = (found.get("auth") or found).get("lease_duration")
     return float(lasts) if isinstance(lasts, int) else 0.0

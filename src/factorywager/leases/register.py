@@ -15,21 +15,21 @@ from typing import TypeAlias
 from ..errors import NotFoundError, StoreError, UnrevokedError
 from ..flow import Flow, Work
 from ..ledger.journal import Journal
-from ..ledger.records import Records, lasting_records
+from ..ledger.records import JournalReader, open_persistent_journals
 from ..model import Secret
 from ..operations import Operations
 from ..stores.store import Terms
 from ..stores.vault.translate import FAILURES
 from ..transports.files.lock import FileLock
 from ..transports.files.private import discard
-from .lease import ROOM, Lease, Lender, lender_of
+from .lease import JOURNAL_KIND, LeaseIssuer, LeaseRecord, create_lease_issuer
 
-Open: TypeAlias = Journal[Lease]
+LeaseJournal: TypeAlias = Journal[LeaseRecord]
 
 _KEY = "key"  # what revokes it
 
 
-class Register:
+class LeaseLedger:
     """Records open leases, and revokes those whose run has ended.
 
     Args:
@@ -40,7 +40,7 @@ class Register:
     def __init__(self, operations: Operations, environment: Mapping[str, str]) -> None:
         self._operations = operations
         self._environment = environment
-        self._records: Records[Lease] | None = None
+        self._records: JournalReader[LeaseRecord] | None = None
         self._holder: tuple[str, FileLock] | None = None
 
     def close(self) -> None:
@@ -56,120 +56,120 @@ class Register:
 
     # --- looking: nothing is written --------------------------------------------------------------
 
-    def open(self) -> Flow[list[Open]]:
+    def list_open(self) -> Flow[list[LeaseJournal]]:
         """The open leases, the earliest first."""
-        return (yield from (yield from self._look()).journals())
+        return (yield from (yield from self._open_reader()).journals())
 
-    def is_left(self, journal: Open) -> Flow[bool]:
+    def is_orphaned(self, journal: LeaseJournal) -> Flow[bool]:
         """Whether the run that had the lease has ended."""
-        records = yield from self._look()
-        path = _path(records, journal.items[0].holder)
-        free: bool = yield Work(partial(_is_free, path), self._operations.terms().deadline)
+        records = yield from self._open_reader()
+        path = _get_lock_path(records, journal.items[0].holder)
+        free: bool = yield Work(partial(_is_unlocked, path), self._operations.terms().deadline)
         return free
 
-    def left(self) -> Flow[list[Open]]:
+    def list_orphaned(self) -> Flow[list[LeaseJournal]]:
         """The leases of runs that have ended."""
         found = []
-        for journal in (yield from self.open()):
-            if (yield from self.is_left(journal)):
+        for journal in (yield from self.list_open()):
+            if (yield from self.is_orphaned(journal)):
                 found.append(journal)
         return found
 
     # --- changing -----------------------------------------------------------------------------------
 
-    def enter(self, lease: Lease, key: Secret) -> Flow[Open]:
+    def add(self, lease: LeaseRecord, key: Secret) -> Flow[LeaseJournal]:
         """Write down a lease that this process is about to obtain."""
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         try:
             if self._holder is None:
-                path = _path(ledger.records, f"run-{os.urandom(8).hex()}")
-                self._holder = path, (yield Work(partial(_locked, path), ledger.records.terms().deadline))
+                path = _get_lock_path(ledger.records, f"run-{os.urandom(8).hex()}")
+                self._holder = path, (yield Work(partial(_acquire_lock, path), ledger.records.terms().deadline))
             lease = lease._replace(holder=os.path.basename(self._holder[0]))
             return (yield from ledger.begin([lease], {_KEY: key}, int(time.time())))
         finally:
             ledger.close()
 
-    def keep(self, journal: Open, key: Secret) -> Flow[None]:
+    def replace_key(self, journal: LeaseJournal, key: Secret) -> Flow[None]:
         """Replace the key that revokes a lease."""
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         try:
-            yield from ledger.keep(journal, _KEY, Secret(key.bytes))
+            yield from ledger.save_value(journal, _KEY, Secret(key.bytes))
         finally:
             ledger.close()
 
-    def strike(self, *journals: Open) -> Flow[None]:
+    def forget(self, *journals: LeaseJournal) -> Flow[None]:
         """Forget leases that have ended."""
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         try:
             yield from ledger.drop(*journals)
         finally:
             ledger.close()
 
-    def revoke(self, journal: Open, terms: Terms) -> Flow[None]:
+    def revoke(self, journal: LeaseJournal, terms: Terms) -> Flow[None]:
         """Revoke a lease, whichever run has it, and forget it.
 
         Raises:
-            UnrevokedError: see `Lender.revoke`; it stays in the ledger while its run goes on.
+            UnrevokedError: see `LeaseIssuer.revoke`; it stays in the ledger while its run goes on.
             StoreError: it is not known whether it has ended; it stays in the ledger.
         """
-        key = yield from (yield from self._look()).kept(journal, _KEY)
+        key = yield from (yield from self._open_reader()).read_saved(journal, _KEY)
         if key is None:
             raise NotFoundError("the lease is no longer active")
-        lender: Lender = lender_of(journal.items[0], self._environment)
+        lender: LeaseIssuer = create_lease_issuer(journal.items[0], self._environment)
         try:
             yield from lender.revoke(key, terms)
         finally:
             key.wipe()
             lender.close()
-        yield from self.strike(journal)
+        yield from self.forget(journal)
 
-    def clean(self, terms: Terms) -> Flow[list[tuple[Open, StoreError | None]]]:
+    def revoke_orphaned(self, terms: Terms) -> Flow[list[tuple[LeaseJournal, StoreError | None]]]:
         """Revoke the leases that are left over; returns each with its failure, if it has one."""
-        found: list[tuple[Open, StoreError | None]] = []
-        for journal in (yield from self.left()):
+        found: list[tuple[LeaseJournal, StoreError | None]] = []
+        for journal in (yield from self.list_orphaned()):
             try:
                 yield from self.revoke(journal, terms)
             except StoreError as error:
                 found.append((journal, error))
                 if not isinstance(error, UnrevokedError):
                     continue
-                yield from self.strike(journal)  # nothing that anybody could do is left
+                yield from self.forget(journal)  # nothing that anybody could do is left
             else:
                 found.append((journal, None))
-            discard(_path((yield from self._look()), journal.items[0].holder))
+            discard(_get_lock_path((yield from self._open_reader()), journal.items[0].holder))
         return found
 
-    def _look(self) -> Flow[Records[Lease]]:
+    def _open_reader(self) -> Flow[JournalReader[LeaseRecord]]:
         if self._records is None:
-            self._records = yield from lasting_records(self._operations, ROOM)
+            self._records = yield from open_persistent_journals(self._operations, JOURNAL_KIND)
         return self._records
 
 
-def named(journals: Sequence[Open], name: str) -> list[Open]:
+def find_leases(journals: Sequence[LeaseJournal], name: str) -> list[LeaseJournal]:
     """The leases with this number or source."""
-    return [each for each in journals if name in (number(each), each.items[0].source)]
+    return [each for each in journals if name in (get_lease_id(each), each.items[0].source)]
 
 
-def number(journal: Open) -> str:
+def get_lease_id(journal: LeaseJournal) -> str:
     """The short name of a lease, for people to type."""
     return journal.identity.rpartition("-")[2]
 
 
-def _path(records: Records[Lease], name: str) -> str:
+def _get_lock_path(records: JournalReader[LeaseRecord], name: str) -> str:
     return f"{records.directory}{os.sep}{name}"
 
 
-def _locked(path: str) -> FileLock:
+def _acquire_lock(path: str) -> FileLock:
     lock = FileLock(path, FAILURES)
-    lock.obtain()  # no other process knows its name
+    lock.try_acquire()  # no other process knows its name
     return lock
 
 
-def _is_free(path: str) -> bool:
+def _is_unlocked(path: str) -> bool:
     if not os.path.lexists(path):
         return True
     lock = FileLock(path, FAILURES)
     try:
-        return lock.obtain()
+        return lock.try_acquire()
     finally:
         lock.close()

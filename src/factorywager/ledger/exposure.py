@@ -10,25 +10,25 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from ..matching.hidden import hidden
-from ..matching.masker import Masker, Plain
+from ..matching.hidden import list_masked_forms
+from ..matching.masker import Masker, PurePythonFinder
 from ..model import Ref
 from ..model.ref import HELPERS
 
-SHORTEST: Final = 6  # bytes; a shorter value occurs in unrelated files
+MIN_SEARCH_LENGTH: Final = 6  # bytes; a shorter value occurs in unrelated files
 
 
-def is_about(room: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> bool:
+def mentions_secret(kind: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> bool:
     """Return whether the encoded items of a migration, rotation or sync name an entry."""
-    if room == "syncs":
+    if kind == "syncs":
         return any(
             ref.name in (item["name"], item.get("key")) and item["pairing"].endswith(f"/{ref.service}")
             for item in items
         )
     return any(
-        ref.name in (item["names"] if room == "rotations" else [entry["name"] for entry in item["entries"]])
+        ref.name in (item["names"] if kind == "rotations" else [entry["name"] for entry in item["entries"]])
         for item in items
-        if room != "integrations" and item["service"] == ref.service
+        if kind != "integrations" and item["service"] == ref.service
     )
 
 
@@ -48,13 +48,13 @@ class ValueSearch:
     """Recognizes some values, and the passwords within them, in the encodings that files use."""
 
     def __init__(self, values: Iterable[bytes]) -> None:
-        self._values = [value for value in values if len(value) >= SHORTEST]
-        self._forms = hidden({str(number): value for number, value in enumerate(self._values)})
+        self._values = [value for value in values if len(value) >= MIN_SEARCH_LENGTH]
+        self._forms = list_masked_forms({str(number): value for number, value in enumerate(self._values)})
 
     def occurs_in(self, texts: Iterable[bytes]) -> bool:
         data = b"\n".join(texts)
         if any(value in data for value in self._values):
             return True
-        masker = Masker(self._forms, Plain)
-        masker.whole(data)
+        masker = Masker(self._forms, PurePythonFinder)
+        masker.mask_text(data)
         return bool(masker.hidden)

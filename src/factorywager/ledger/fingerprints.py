@@ -14,7 +14,7 @@ from ..model import Secret
 
 # Hexadecimal digits that people see.  64 bits: among a million values two share a fingerprint with a probability of
 # 3e-8, and a fingerprint that leaks reveals nothing without the key.
-SHOWN: Final = 16
+SHOWN_DIGITS: Final = 16
 
 # RFC 2104, section 3: a key as long as the hash's output; also the seed of a key for signatures (RFC 8032, 5.1.5)
 _KEY_BYTES: Final = 32
@@ -43,7 +43,7 @@ class Fingerprints:
         self._earlier = tuple(map(Fingerprints, earlier))
 
     def of(self, kind: str, *parts: bytes | memoryview) -> str:
-        """The fingerprint of these parts, in this order: 64 hexadecimal digits; people see the first `SHOWN`.
+        """The fingerprint of these parts, in this order: 64 hexadecimal digits; people see the first `SHOWN_DIGITS`.
 
         Args:
             kind: what the parts are: the same bytes of two kinds have different fingerprints.  A kind always has the
@@ -52,30 +52,30 @@ class Fingerprints:
         with self._key.bytes as view:
             key = bytearray(view)
         try:
-            made = hmac.new(key, kind.encode() + b"\0", "sha256")
+            mac = hmac.new(key, kind.encode() + b"\0", "sha256")
         finally:
             key[:] = bytes(len(key))
         for part in parts[:-1]:
-            made.update(len(part).to_bytes(8))
-            made.update(part)
-        made.update(parts[-1])
-        return made.hexdigest()
+            mac.update(len(part).to_bytes(8))
+            mac.update(part)
+        mac.update(parts[-1])
+        return mac.hexdigest()
 
     def of_value(self, value: Secret) -> str:
         """The fingerprint of an entry's value."""
         with value.bytes as view:
             return self.of("value", view)
 
-    def fit(self, fingerprint: str | None, kind: str, *parts: bytes | memoryview) -> bool:
+    def matches(self, fingerprint: str | None, kind: str, *parts: bytes | memoryview) -> bool:
         """Whether a fingerprint that was kept is that of these parts; see `of`."""
         if self.of(kind, *parts) == fingerprint:
             return True
-        return any(each.fit(fingerprint, kind, *parts) for each in self._earlier)
+        return any(each.matches(fingerprint, kind, *parts) for each in self._earlier)
 
-    def fit_value(self, fingerprint: str | None, value: Secret) -> bool:
+    def matches_value(self, fingerprint: str | None, value: Secret) -> bool:
         """Whether a fingerprint that was kept is that of an entry's value."""
         with value.bytes as view:
-            return self.fit(fingerprint, "value", view)
+            return self.matches(fingerprint, "value", view)
 
     def key(self) -> Secret:
         """A copy of the key, to be kept."""

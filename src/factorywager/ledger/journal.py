@@ -36,7 +36,7 @@ class Journal(NamedTuple, Generic[Item]):
         identity: unique; journals sort by the time at which they began.
         begun: seconds since 1970.
         undo_until: when the run's copies may be swept, in seconds since 1970.
-        items: what the run changes, as its `Room` defines them: files, rotated logins.
+        items: what the run changes, as its `JournalKind` defines them: files, rotated logins.
     """
 
     identity: str
@@ -75,12 +75,12 @@ class Codec(NamedTuple, Generic[Item]):
         Raises:
             UnavailableError: a later version wrote them.
         """
-        for upgrade in self.upgrades[self.form.checked(found) - 1 :]:
+        for upgrade in self.upgrades[self.form.check_version(found) - 1 :]:
             document = upgrade(document)
         return self.decode(document)
 
 
-def opened(items: Sequence[Item], begun: int, seconds: int) -> Journal[Item]:
+def create_journal(items: Sequence[Item], begun: int, seconds: int) -> Journal[Item]:
     """Create the journal of a new run.
 
     Args:
@@ -91,7 +91,7 @@ def opened(items: Sequence[Item], begun: int, seconds: int) -> Journal[Item]:
     return Journal(identity, begun, begun + seconds, Stage.ACTING, tuple(items))
 
 
-def encoded(journal: Journal[Item], codec: Codec[Item]) -> bytes:
+def encode_journal(journal: Journal[Item], codec: Codec[Item]) -> bytes:
     """The journal as bytes."""
     from json import dumps
 
@@ -102,8 +102,8 @@ def encoded(journal: Journal[Item], codec: Codec[Item]) -> bytes:
     return dumps(document).encode()
 
 
-def decoded(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
-    """The journal that `encoded` wrote, in this version or an earlier one.
+def decode_journal(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
+    """The journal that `encode_journal` wrote, in this version or an earlier one.
 
     Raises:
         UnavailableError: a later version wrote it.
@@ -112,14 +112,14 @@ def decoded(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
 
     document: dict[str, Any] = loads(raw)
     own, items, *_ = document.pop("version", (None, None))
-    FORMAT.checked(own)
+    FORMAT.check_version(own)
     return Journal(
         **document
         | {"stage": Stage(document["stage"]), "items": tuple(codec.read(item, items) for item in document["items"])}
     )
 
 
-def encoded_item(item: Item, codec: Codec[Item]) -> bytes:
+def encode_item(item: Item, codec: Codec[Item]) -> bytes:
     """Encode an updated item with its own format version, because its journal may use an older one."""
     from json import dumps
 
@@ -127,12 +127,12 @@ def encoded_item(item: Item, codec: Codec[Item]) -> bytes:
     return dumps(document if number == 1 else [number, document]).encode()
 
 
-def decoded_item(raw: bytes, codec: Codec[Item]) -> Item:
-    """The item that `encoded_item` wrote; raises what `decoded` raises."""
+def decode_item(raw: bytes, codec: Codec[Item]) -> Item:
+    """The item that `encode_item` wrote; raises what `decode_journal` raises."""
     from json import loads
 
-    said = loads(raw)
-    number, document = said if isinstance(said, list) else (None, said)
+    parsed = loads(raw)
+    number, document = parsed if isinstance(parsed, list) else (None, parsed)
     return codec.read(document, number)
 
 
@@ -142,7 +142,7 @@ HOME_NAME: Final = "home"
 """The name under which a journal keeps the user's home directory."""
 
 
-class Moving(NamedTuple):
+class HomeRelocation(NamedTuple):
     """Maps a journal's paths to the current home directory, for example on a new machine.
 
     Journals hold absolute paths, because older releases read them too, so the home directory is saved with each
@@ -168,20 +168,20 @@ class Moving(NamedTuple):
         return path if os.path.lexists(path) and not os.path.lexists(moved) else moved
 
     @classmethod
-    def since(cls, kept: Secret | None) -> Moving:
+    def from_saved_home(cls, kept: Secret | None) -> HomeRelocation:
         """From the home that a journal has kept; earlier versions kept none."""
-        home = _home()
+        home = _resolve_home()
         if kept is None:
             return cls(home, home)
         with kept.lease() as view:
             return cls(os.fsdecode(bytes(view)), home)
 
 
-def present_home() -> Secret:
+def encode_current_home() -> Secret:
     """The home directory, to be kept."""
-    return Secret(os.fsencode(_home()))
+    return Secret(os.fsencode(_resolve_home()))
 
 
-def _home() -> str:
+def _resolve_home() -> str:
     home = user_home()
     return "" if home is None else os.path.realpath(home)

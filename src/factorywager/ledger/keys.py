@@ -24,7 +24,7 @@ from ..model.stored_format import StoredFormat
 from .fingerprints import Fingerprints, new_key
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
 
 T = TypeVar("T")
 
@@ -47,7 +47,7 @@ class StoreKey(NamedTuple, Generic[T]):
     reason: str
     use: Callable[[Secret], T]
 
-    def find(self, operations: ChainedOperations) -> Flow[T | None]:
+    def find(self, operations: BaseOperations) -> Flow[T | None]:
         """The key, ready for use; ``None`` if the store has none yet.  Writes nothing.
 
         Raises:
@@ -55,9 +55,9 @@ class StoreKey(NamedTuple, Generic[T]):
             UnavailableError: a later version made the key.
         """
         key = yield from operations.get(self.ref)
-        return None if key is None else self.use(_checked(key, operations.name))
+        return None if key is None else self.use(_check_key_format(key, operations.name))
 
-    def obtain(self, operations: ChainedOperations) -> Flow[T]:
+    def obtain(self, operations: BaseOperations) -> Flow[T]:
         """The key, ready for use; it is created if the store has none.
 
         Raises:
@@ -65,7 +65,7 @@ class StoreKey(NamedTuple, Generic[T]):
             UnavailableError: a later version made the key.
         """
         key = yield from operations.internally(self.reason).get_or_create(self.ref, new_key)
-        return self.use(_checked(key, operations.name))
+        return self.use(_check_key_format(key, operations.name))
 
 
 KEY: Final = Ref(SCAN, "fingerprint-key")
@@ -73,18 +73,18 @@ _FINGERPRINTS: Final = StoreKey(KEY, "fingerprints", Fingerprints)
 find, obtain = _FINGERPRINTS.find, _FINGERPRINTS.obtain
 
 
-def _checked(key: Secret, store: str) -> Secret:
+def _check_key_format(key: Secret, store: str) -> Secret:
     """A key of this store, if this version can use it.
 
     Raises:
         UnavailableError: a later version made it.
     """
     with key.bytes as view:
-        FORMAT.checked(_number(view), store)
+        FORMAT.check_version(_read_format_number(view), store)
     return key
 
 
-def _number(view: memoryview) -> int | None:
+def _read_format_number(view: memoryview) -> int | None:
     """A function of its own, because a match holds the view for as long as it lives."""
     found = _NUMBER.match(view)
     return None if found is None else int(found[1])

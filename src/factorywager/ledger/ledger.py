@@ -7,37 +7,37 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Generic
 
 from ..flow import Flow
-from ..flow.late import once_ended
+from ..flow.late import run_after_abandoned_calls
 from ..model import Ref, Secret
 from ..stores.store import Options
 from ..stores.vault.wire import Mode
 from .fingerprints import Fingerprints
-from .journal import HOME_NAME, Item, Journal, Stage, encoded, encoded_item, opened, present_home
-from .records import KEY, PROTECTED_NAME, SERVICE, get_owner, item_name, journal_name, kept_name
+from .journal import HOME_NAME, Item, Journal, Stage, create_journal, encode_current_home, encode_item, encode_journal
+from .records import KEY, PROTECTED_NAME, SERVICE, get_owner, item_name, journal_name, saved_value_name
 
 if TYPE_CHECKING:
     from ..transports.files.lock import FileLock
-    from .records import Records
+    from .records import JournalReader
 
-KEPT: Final = 30 * 86_400  # seconds for which a run can be undone
+UNDO_SECONDS: Final = 30 * 86_400  # seconds for which a run can be undone
 
-_IDLE: Final = 86_400  # seconds without a run, after which it is not certain that the clock is right
+_MAX_IDLE_SECONDS: Final = 86_400  # seconds without a run, after which it is not certain that the clock is right
 
 
-class Ledger(Generic[Item]):
+class JournalWriter(Generic[Item]):
     """Exclusive write access to the journals of one kind. `JournalReader.open_writer` creates it.
 
     Every method that writes is one change of the records' vault: a crash leaves all of it or nothing.
 
     Attributes:
         fingerprints: under the records' key.  Before the first `begin` there is none: a new key is used, which
-            `ensure` keeps.
+            `ensure_vault` keeps.
         changed: the identities of the runs that were written or dropped; a caller that caches journals empties it.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, records: Records[Item], lock: FileLock, fingerprints: Fingerprints | None) -> None:
+    def __init__(self, records: JournalReader[Item], lock: FileLock, fingerprints: Fingerprints | None) -> None:
         self.records = records
         self.fingerprints = fingerprints or Fingerprints()
         self.changed: set[str] = set()
@@ -54,58 +54,58 @@ class Ledger(Generic[Item]):
         """Write down the plan of a run before any of it is done: from here on the run can be resumed and undone.
 
         Args:
-            kept: the values that undoing needs, by names of the caller's choice; see `kept`.
+            kept: the values that undoing needs, by names of the caller's choice; see `read_saved`.
             now: seconds since 1970.
             protected: if the run is about protected entries, the names in ``kept`` to encrypt, each with one of those
                 entries. A stored form must be given with its own entry.
         """
-        yield from self.ensure()
-        journal = opened(items, now, KEPT)
+        yield from self.ensure_vault()
+        journal = create_journal(items, now, UNDO_SECONDS)
         if protected:
             kept = {**kept, PROTECTED_NAME: Secret(json.dumps(protected))}
             for name, ref in protected.items():
                 kept[name] = yield from self._encrypt(ref, kept[name])
-        values = {kept_name(journal, name): value for name, value in kept.items()}
-        if self.records.room.moved is not None:
-            values[kept_name(journal, HOME_NAME)] = present_home()
-        values[journal_name(journal)] = Secret(encoded(journal, self.records.room.codec))
+        values = {saved_value_name(journal, name): value for name, value in kept.items()}
+        if self.records.kind.moved is not None:
+            values[saved_value_name(journal, HOME_NAME)] = encode_current_home()
+        values[journal_name(journal)] = Secret(encode_journal(journal, self.records.kind.codec))
         self.changed.add(journal.identity)
         yield from self._vault.set_many(SERVICE, values, self.records.terms(), Options())
         return journal
 
-    def ensure(self) -> Flow[None]:
+    def ensure_vault(self) -> Flow[None]:
         """Make the records' vault, with the key of the fingerprints, unless it exists."""
         if not self._has_key:
             yield from self._admin.ensure(Mode.SEALED, self.records.terms())
             yield from self._vault.set(KEY, self.fingerprints.key(), self.records.terms(), Options())
             self._has_key = True
 
-    def advance(self, journal: Journal[Item], number: int, item: Item) -> Flow[Journal[Item]]:
+    def update_item(self, journal: Journal[Item], number: int, item: Item) -> Flow[Journal[Item]]:
         """Record an item's progress: the intent before a step, and the outcome after it.
 
         Args:
             number: the item's index in `Journal.items`.
             item: replaces it.
         """
-        yield from self._put(journal, item_name(journal, number), encoded_item(item, self.records.room.codec))
+        yield from self._put(journal, item_name(journal, number), encode_item(item, self.records.kind.codec))
         return journal._replace(items=(*journal.items[:number], item, *journal.items[number + 1 :]))
 
     def reach(self, journal: Journal[Item], stage: Stage) -> Flow[Journal[Item]]:
         """Write down the progress of the run."""
         journal = journal._replace(stage=stage)
-        yield from self._put(journal, journal_name(journal), encoded(journal, self.records.room.codec))
+        yield from self._put(journal, journal_name(journal), encode_journal(journal, self.records.kind.codec))
         return journal
 
-    def kept(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
-        """See `Records.kept`."""
-        return self.records.kept(journal, name)
+    def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
+        """See `JournalReader.read_saved`."""
+        return self.records.read_saved(journal, name)
 
-    def keep(self, journal: Journal[Item], name: str, value: Secret, *, is_secret: bool = True) -> Flow[None]:
+    def save_value(self, journal: Journal[Item], name: str, value: Secret, *, is_secret: bool = True) -> Flow[None]:
         """Keep one more value with a run; a secret one is encrypted if the run is about protected entries."""
         if is_secret and (protected := (yield from self.records.read_protected(journal))):
             value = yield from self._encrypt(get_owner(protected, name), value)
         with value.lease() as view:
-            yield from self._put(journal, kept_name(journal, name), bytes(view))
+            yield from self._put(journal, saved_value_name(journal, name), bytes(view))
 
     def drop(self, *journals: Journal[Item]) -> Flow[None]:
         """Forget these runs, as one change."""
@@ -120,10 +120,10 @@ class Ledger(Generic[Item]):
     # --- all of them --------------------------------------------------------------------------
 
     def journals(self) -> Flow[list[Journal[Item]]]:
-        """See `Records.journals`; under the lock no other process changes them."""
+        """See `JournalReader.journals`; under the lock no other process changes them."""
         return self.records.journals()
 
-    def sweep(self, now: int, journals: list[Journal[Item]] | None = None) -> Flow[list[Journal[Item]]]:
+    def drop_expired(self, now: int, journals: list[Journal[Item]] | None = None) -> Flow[list[Journal[Item]]]:
         """Forget the runs that are done and can no longer be undone; returns the journals that are left.
 
         A clock that is far ahead makes all of them seem old.  So none is forgotten by the first run after a long time,
@@ -135,13 +135,13 @@ class Ledger(Generic[Item]):
         """
         if journals is None:
             journals = yield from self.journals()
-        if journals and now - max(journal.begun for journal in journals) > _IDLE:
+        if journals and now - max(journal.begun for journal in journals) > _MAX_IDLE_SECONDS:
             return journals
         over = [journal for journal in journals if not journal.unfinished and journal.undo_until <= now]
         yield from self.drop(*over)
         return [journal for journal in journals if journal not in over]
 
-    def forget(self, journals: Sequence[Journal[Item]]) -> Flow[None]:
+    def drop_and_rekey(self, journals: Sequence[Journal[Item]]) -> Flow[None]:
         """Drop these runs and rekey the vault.
 
         An old copy of a dropped record can then only be opened with the store's own key, like the store's secrets.
@@ -152,7 +152,7 @@ class Ledger(Generic[Item]):
 
     def close(self) -> None:
         """Release the lock, once all calls that were made under it have ended."""
-        once_ended(self._lock.close)
+        run_after_abandoned_calls(self._lock.close)
 
     def _encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
         assert self.records.operations is not None

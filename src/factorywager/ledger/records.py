@@ -22,36 +22,43 @@ from ..flow import Flow, Work
 from ..model import Ref, Secret
 from ..model.home import records_home
 from ..model.secret import is_protected
-from ..model.several import Several
+from ..model.several import PartialValues
 from ..model.stored_format import StoredFormat
 from ..stores.vault.translate import FAILURES
 from ..transports.files import lock
 from .fingerprints import Fingerprints
-from .journal import HOME_NAME, Codec, Item, Journal, Moving, decoded, decoded_item
-from .sealed import KeyStore, directory_of, explained, prepare, rehearse, vault_of
+from .journal import HOME_NAME, Codec, HomeRelocation, Item, Journal, decode_item, decode_journal
+from .sealed import (
+    KeyStore,
+    check_record_directory,
+    explain_vault_errors,
+    find_record_directory,
+    make_record_directory,
+    open_record_vault,
+)
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
     from ..model import Info
     from ..stores.store import Store, Terms
     from ..stores.vault.store import VaultStore
     from ..transports.files.lock import FileLock
-    from .ledger import Ledger
+    from .ledger import JournalWriter
 
 FORMAT: Final = StoredFormat("the records of earlier runs", 1)
 
 SERVICE: Final = "ledger"  # of everything in the records' vault
 KEY: Final = Ref(SERVICE, "fingerprint-key")
-EARLIER_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
+PREVIOUS_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
 
-PROTECTED_NAME: Final = "protected"  # kept with a run: see `Records.read_protected`
+PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
 
 _FORMAT: Final = Ref(SERVICE, "format")
 _JOURNAL: Final = "journal/"
 _HOME: Final = f"/kept/{HOME_NAME}"
 
 
-class EarlierRecords(Protocol):
+class LegacyRecords(Protocol):
     """Presents journals in a legacy layout as if they had the current one."""
 
     def list(self, service: str, terms: Terms) -> Flow[list[Info]]: ...
@@ -65,7 +72,7 @@ class EarlierRecords(Protocol):
         ...
 
 
-class EarlierRoom(NamedTuple):
+class LegacyJournalKind(NamedTuple):
     """The legacy layout of a `JournalKind` that predates this module.
 
     Attributes:
@@ -74,10 +81,10 @@ class EarlierRoom(NamedTuple):
     """
 
     service: str
-    open: Callable[[VaultStore], EarlierRecords]
+    open: Callable[[VaultStore], LegacyRecords]
 
 
-class Room(NamedTuple, Generic[Item]):
+class JournalKind(NamedTuple, Generic[Item]):
     """A kind of run that has its own journals, such as migrations.
 
     Attributes:
@@ -91,11 +98,11 @@ class Room(NamedTuple, Generic[Item]):
     name: str
     one: str
     codec: Codec[Item]
-    earlier: EarlierRoom | None = None
-    moved: Callable[[Item, Moving], Item] | None = None
+    earlier: LegacyJournalKind | None = None
+    moved: Callable[[Item, HomeRelocation], Item] | None = None
 
 
-class Records(Generic[Item]):
+class JournalReader(Generic[Item]):
     """Reads the journals of one kind for one store. `JournalWriter` writes them, under the lock.
 
     Args:
@@ -107,34 +114,38 @@ class Records(Generic[Item]):
     """
 
     def __init__(
-        self, store: Store, room: Room[Item], terms: Callable[[], Terms], operations: ChainedOperations | None = None
+        self,
+        store: Store,
+        kind: JournalKind[Item],
+        terms: Callable[[], Terms],
+        operations: BaseOperations | None = None,
     ) -> None:
         self.operations = operations
-        self.room = room
+        self.kind = kind
         self.terms = terms
-        self.directory = records_home(room.name, store.name)
-        self.vault = vault_of(self.directory, store)
+        self.directory = records_home(kind.name, store.name)
+        self.vault = open_record_vault(self.directory, store)
         self._store = store
-        self._is_found = False
-        self._read: VaultStore | EarlierRecords = self.vault
+        self._is_located = False
+        self._read: VaultStore | LegacyRecords = self.vault
 
     @classmethod
-    def of(cls, operations: ChainedOperations, room: Room[Item]) -> Records[Item]:
+    def of(cls, operations: BaseOperations, kind: JournalKind[Item]) -> JournalReader[Item]:
         """The records of a room's runs on the store of these operations, which also keeps their key."""
-        return cls(KeyStore(operations), room, operations.terms, operations)
+        return cls(KeyStore(operations), kind, operations.terms, operations)
 
-    def find(self) -> Flow[None]:
+    def locate(self) -> Flow[None]:
         """Find the directory of this store's journals. The methods that are used first call this themselves."""
-        if not self._is_found:
-            with self._explained():
-                directory = yield from directory_of(self.room.name, self._store, self.terms())
+        if not self._is_located:
+            with self._explain_errors():
+                directory = yield from find_record_directory(self.kind.name, self._store, self.terms())
             if directory != self.directory:
                 self.directory = directory
-                self.vault = vault_of(directory, self._store)
-            with self._explained():
-                earlier = yield from self._earlier()
-            self._read = earlier or self.vault
-            self._is_found = True
+                self.vault = open_record_vault(directory, self._store)
+            with self._explain_errors():
+                legacy = yield from self._open_legacy()
+            self._read = legacy or self.vault
+            self._is_located = True
 
     def journals(self) -> Flow[list[Journal[Item]]]:
         """All journals, the earliest first; none if there are no records yet.
@@ -142,8 +153,8 @@ class Records(Generic[Item]):
         Raises:
             NotFoundError, AuthenticationError, CorruptError: the records cannot be opened.
         """
-        yield from self.find()
-        with self._explained():
+        yield from self.locate()
+        with self._explain_errors():
             infos = yield from self._read.list(SERVICE, self.terms())
         return (yield from self.read_journals(info.name for info in infos))
 
@@ -158,69 +169,69 @@ class Records(Generic[Item]):
 
     def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
         """The journals among these records, the earliest first."""
-        names = [name for name in names if name.startswith(_JOURNAL) or _is_read(name)]
-        with self._explained():
+        names = [name for name in names if name.startswith(_JOURNAL) or _is_journal_part(name)]
+        with self._explain_errors():
             # without one, a run would seem to have come less far, or never to have been
-            held = _whole((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
-        FORMAT.checked_record(held.pop(_FORMAT.name, None))
+            held = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
+        FORMAT.check_version_record(held.pop(_FORMAT.name, None))
         raw = {name: _bytes(value) for name, value in held.items() if not name.endswith(_HOME)}
-        found = [decoded(text, self.room.codec) for name, text in raw.items() if name.startswith(_JOURNAL)]
-        found = [self._advanced(journal, raw) for journal in sorted(found, key=lambda one: one.identity)]
-        if (moved := self.room.moved) is None:
+        found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(_JOURNAL)]
+        found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda one: one.identity)]
+        if (moved := self.kind.moved) is None:
             return found
         homes = {name: value for name, value in held.items() if name.endswith(_HOME)}  # those that can be read
-        ways = [Moving.since(homes.get(kept_name(journal, HOME_NAME))) for journal in found]
+        ways = [HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found]
         return [
             journal._replace(items=tuple(moved(item, way) for item in journal.items))
             for journal, way in zip(found, ways, strict=True)
         ]
 
-    def kept(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
-        """The value that `Ledger.begin` or `Ledger.keep` kept with a run under this name.
+    def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
+        """The value that `JournalWriter.begin` or `JournalWriter.save_value` kept with a run under this name.
 
         Raises:
             LockedError: the run is about a protected entry, and nobody can be asked to unlock it.
         """
-        with self._explained():
-            value = yield from self._read.get(Ref(SERVICE, kept_name(journal, name)), self.terms())
+        with self._explain_errors():
+            value = yield from self._read.get(Ref(SERVICE, saved_value_name(journal, name)), self.terms())
         return None if value is None else (yield from self._decrypt(journal, name, value))
 
     def read_protected(self, journal: Journal[Item]) -> Flow[dict[str, Ref]]:
-        """Return the ``protected`` argument of `Ledger.begin`; it is empty for most runs."""
-        value = yield from self.kept(journal, PROTECTED_NAME)
+        """Return the ``protected`` argument of `JournalWriter.begin`; it is empty for most runs."""
+        value = yield from self.read_saved(journal, PROTECTED_NAME)
         return {} if value is None else {name: Ref(*ref) for name, ref in json.loads(value.reveal()).items()}
 
     def unlock(self, journal: Journal[Item]) -> Flow[set[Ref]]:
         """Prompt now, before anything is changed, if the run is about protected entries; returns those."""
         protected = yield from self.read_protected(journal)
-        for value in (yield from self.kept_many(journal, list(protected))).values():
+        for value in (yield from self.read_saved_many(journal, list(protected))).values():
             value.wipe()
         return set(protected.values())
 
-    def moving(self, journal: Journal[Item]) -> Flow[Moving]:
+    def read_relocation(self, journal: Journal[Item]) -> Flow[HomeRelocation]:
         """A function that finds the files whose paths a run has kept."""
         try:
-            return Moving.since((yield from self.kept(journal, HOME_NAME)))
+            return HomeRelocation.from_saved_home((yield from self.read_saved(journal, HOME_NAME)))
         except CorruptError:
-            return Moving.since(None)  # as `journals` has it
+            return HomeRelocation.from_saved_home(None)  # as `journals` has it
 
-    def kept_many(self, journal: Journal[Item], names: Sequence[str]) -> Flow[dict[str, Secret]]:
-        """The values of several names, as `kept` returns them; those that were not kept are left out."""
-        own = {kept_name(journal, name): name for name in names}
-        with self._explained():
-            found = _whole((yield from self._read.get_many(SERVICE, list(own), self.terms())))
+    def read_saved_many(self, journal: Journal[Item], names: Sequence[str]) -> Flow[dict[str, Secret]]:
+        """The values of several names, as `read_saved` returns them; those that were not kept are left out."""
+        own = {saved_value_name(journal, name): name for name in names}
+        with self._explain_errors():
+            found = _require_readable((yield from self._read.get_many(SERVICE, list(own), self.terms())))
         values = {}
         for name, value in found.items():
             values[own[name]] = yield from self._decrypt(journal, own[name], value)
         return values
 
-    def all_kept(self, journal: Journal[Item]) -> Flow[dict[str, bytes]]:
+    def read_all_saved(self, journal: Journal[Item]) -> Flow[dict[str, bytes]]:
         """Everything that was kept with a run, by name; what is encrypted stays so."""
-        own = kept_name(journal, "")
-        with self._explained():
+        own = saved_value_name(journal, "")
+        with self._explain_errors():
             names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
             names = [name for name in names if name.startswith(own)]
-            found = _whole((yield from self._read.get_many(SERVICE, names, self.terms())))
+            found = _require_readable((yield from self._read.get_many(SERVICE, names, self.terms())))
         return {name.removeprefix(own): _bytes(value) for name, value in found.items()}
 
     def fingerprints(self) -> Flow[Fingerprints | None]:
@@ -229,51 +240,51 @@ class Records(Generic[Item]):
         Raises:
             NotFoundError, AuthenticationError, CorruptError: the records cannot be opened.
         """
-        yield from self.find()
-        with self._explained():
+        yield from self.locate()
+        with self._explain_errors():
             infos = yield from self._read.list(SERVICE, self.terms())
-            earlier = [info.name for info in infos if info.name.startswith(EARLIER_KEY.name)]
-            held = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *earlier], self.terms())
-        FORMAT.checked_record(held.get(_FORMAT.name))
+            legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_KEY.name)]
+            held = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *legacy], self.terms())
+        FORMAT.check_version_record(held.get(_FORMAT.name))
         key = held.get(KEY.name)
-        return None if key is None else Fingerprints(key, *(held[name] for name in earlier if name in held))
+        return None if key is None else Fingerprints(key, *(held[name] for name in legacy if name in held))
 
-    def rehearse(self) -> Flow[None]:
+    def check_writable(self) -> Flow[None]:
         """For a dry run: raise the errors that `open_writer` would, where possible, without creating anything.
 
         Raises:
             AccessDeniedError, PlatformError: the records cannot be written.
         """
-        yield from self.find()
-        yield Work(lambda: rehearse(self.directory), self.terms().deadline)
+        yield from self.locate()
+        yield Work(lambda: check_record_directory(self.directory), self.terms().deadline)
 
-    def hold(self) -> Flow[Ledger[Item]]:
+    def open_writer(self) -> Flow[JournalWriter[Item]]:
         """Take the lock and return the writer, which holds it until it is closed.
 
         Raises:
             DeadlineError: another process holds the lock and did not end.
         """
-        from .ledger import Ledger
+        from .ledger import JournalWriter
 
-        yield from self.find()
+        yield from self.locate()
         terms = self.terms()
-        held = yield from locked(
+        held = yield from lock_records(
             self.directory,
             terms,
-            busy=f"another {self.room.one} did not finish",
+            busy=f"another {self.kind.one} did not finish",
             hint="wait for it to finish, or increase the timeout (timeout=)",
         )
         try:
-            with self._explained():
-                earlier = yield from self._earlier()
-                if earlier is not None:
-                    yield from earlier.convert(self.terms())
+            with self._explain_errors():
+                legacy = yield from self._open_legacy()
+                if legacy is not None:
+                    yield from legacy.convert(self.terms())
             self._read = self.vault
-            prints = yield from self.fingerprints()
+            fingerprints = yield from self.fingerprints()
         except BaseException:
             held.close()
             raise
-        return Ledger(self, held, prints)
+        return JournalWriter(self, held, fingerprints)
 
     def close(self) -> None:
         """Close the records' vault; it opens again when it is next used."""
@@ -286,28 +297,30 @@ class Records(Generic[Item]):
         self.operations.unlocker.announced += protected.values()
         return (yield from self.operations.decrypt(get_owner(protected, name), value))
 
-    def _earlier(self) -> Flow[EarlierRecords | None]:
+    def _open_legacy(self) -> Flow[LegacyRecords | None]:
         """The reader and converter of runs from before this module; ``None`` if there are none."""
-        if self.room.earlier is None:
+        if self.kind.earlier is None:
             return None
-        infos = yield from self.vault.list(self.room.earlier.service, self.terms())
+        infos = yield from self.vault.list(self.kind.earlier.service, self.terms())
         if not any(info.name.startswith(_JOURNAL) for info in infos):
             return None
-        return self.room.earlier.open(self.vault)
+        return self.kind.earlier.open(self.vault)
 
-    def _advanced(self, journal: Journal[Item], raw: Mapping[str, bytes]) -> Journal[Item]:
-        """The journal with its items as `Ledger.advance` last wrote them."""
+    def _apply_updates(self, journal: Journal[Item], raw: Mapping[str, bytes]) -> Journal[Item]:
+        """The journal with its items as `JournalWriter.update_item` last wrote them."""
         items = [
-            decoded_item(raw[name], self.room.codec) if (name := item_name(journal, number)) in raw else item
+            decode_item(raw[name], self.kind.codec) if (name := item_name(journal, number)) in raw else item
             for number, item in enumerate(journal.items)
         ]
         return journal._replace(items=tuple(items))
 
-    def _explained(self) -> AbstractContextManager[None]:
-        return explained(f"the records of earlier {self.room.name}", self.directory, "they can no longer be undone")
+    def _explain_errors(self) -> AbstractContextManager[None]:
+        return explain_vault_errors(
+            f"the records of earlier {self.kind.name}", self.directory, "they can no longer be undone"
+        )
 
 
-def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Records[Item]]:
+def open_persistent_journals(operations: BaseOperations, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
     """Return the journal reader for a store, which must be persistent so that later processes find the journals.
 
     Raises:
@@ -319,16 +332,18 @@ def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Rec
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(
-            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the {room.one}",
+            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the {kind.one}",
             hint="choose a different store with FACTORYWAGER_STORE",
         )
-    records = Records.of(operations, room)
-    yield from records.find()
+    records = JournalReader.of(operations, kind)
+    yield from records.locate()
     return records
 
 
 def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
-    """Return the entry that a kept value is encrypted for; those that `Ledger.keep` adds belong to the first."""
+    """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
+    belong to the first.
+    """
     return protected.get(name) or next(iter(protected.values()))
 
 
@@ -342,13 +357,13 @@ def item_name(journal: Journal[Any], number: int) -> str:
     return f"{journal.identity}/item/{number}"
 
 
-def kept_name(journal: Journal[Any], name: str) -> str:
+def saved_value_name(journal: Journal[Any], name: str) -> str:
     """The name of the record of something that is kept with a journal."""
     return f"{journal.identity}/kept/{name}"
 
 
-def is_kept(name: str) -> bool:
-    """Whether a record's name is one of `kept_name`."""
+def is_saved_value(name: str) -> bool:
+    """Whether a record's name is one of `saved_value_name`."""
     return name.partition("/")[2].startswith("kept/")
 
 
@@ -357,7 +372,7 @@ def is_item(name: str) -> bool:
     return name.partition("/")[2].startswith("item/")
 
 
-def locked(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[FileLock]:
+def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[FileLock]:
     """The lock of records, whose directory is made if need be: only its holder may write them.
 
     Args:
@@ -366,24 +381,24 @@ def locked(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[FileLo
     Raises:
         DeadlineError: it has.
     """
-    yield Work(lambda: prepare(directory), terms.deadline)
+    yield Work(lambda: make_record_directory(directory), terms.deadline)
     return (
         yield from lock.acquire(f"{directory}{os.sep}lock", terms.deadline, busy=busy, hint=hint, failures=FAILURES)
     )
 
 
-def _whole(found: dict[str, Secret]) -> dict[str, Secret]:
+def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
     """
     Raises:
         CorruptError: one of them cannot be read; a missing path of the home directory does not matter.
     """
-    for name, error in Several.of(found).unreadable.items():
+    for name, error in PartialValues.of(found).unreadable.items():
         if not name.endswith(_HOME):
             raise error
     return found
 
 
-def _is_read(name: str) -> bool:
+def _is_journal_part(name: str) -> bool:
     return is_item(name) or name.endswith(_HOME)
 
 

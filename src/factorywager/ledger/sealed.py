@@ -17,32 +17,32 @@ from ..model import Ref, Secret
 from ..model.home import default_home, records_home
 from ..model.ref import VAULT
 from ..model.settings import Settings
-from ..stores.provider import is_alone
-from ..stores.vault.access import Moved
-from ..stores.vault.home import Home, InForce
+from ..stores.provider import is_user_store
+from ..stores.vault.access import ReopenNeeded
+from ..stores.vault.home import CurrentHeader, VaultDirectory
 from ..stores.vault.store import VaultStore
 from ..stores.vault.translate import FAILURES
 from ..stores.vault.wire import Mode
-from ..transports.files.private import make_directory, rehearse_directory
+from ..transports.files.private import check_can_make_directory, make_directory
 
 if TYPE_CHECKING:
-    from ..chain import ChainedOperations
+    from ..chain import BaseOperations
     from ..stores.store import Options, Store, Terms
-    from ..stores.vault.entries import Entries
+    from ..stores.vault.entries import VaultEntries
 
 T = TypeVar("T")
 
 
-def vault_of(directory: str, store: Store) -> VaultStore:
+def open_record_vault(directory: str, store: Store) -> VaultStore:
     """Open a record vault whose key is in ``store``. The user's settings for the main vault do not apply."""
     return VaultStore(directory, os_store=store, settings=Settings({}))
 
 
-def directories() -> list[str]:
+def list_record_directories() -> list[str]:
     """List the directories of all record vaults, for local and remote stores."""
     home = default_home()
-    rooms = [f"{home}{os.sep}{room}" for room in sorted(os.listdir(home))] if os.path.isdir(home) else []
-    found = [f"{room}{os.sep}{name}" for room in rooms if os.path.isdir(room) for name in sorted(os.listdir(room))]
+    kinds = [f"{home}{os.sep}{kind}" for kind in sorted(os.listdir(home))] if os.path.isdir(home) else []
+    found = [f"{kind}{os.sep}{name}" for kind in kinds if os.path.isdir(kind) for name in sorted(os.listdir(kind))]
     return [each for each in found if has_vault(each)]
 
 
@@ -52,16 +52,16 @@ def has_vault(directory: str) -> bool:
     return any(name == "vault.header" or (name.startswith("vault-") and name.endswith(".db")) for name in names)
 
 
-def directory_of(room: str, store: Store, terms: Terms) -> Flow[str]:
+def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
     """Find the directory that holds one kind of records for a store.
 
     Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
     """
-    found = first = records_home(room, store.name)
+    found = first = records_home(kind, store.name)
     number = 1
-    while not is_alone(store.name):
-        home = Home(found)
-        in_force: InForce | None = yield Work(home.read, terms.deadline)
+    while not is_user_store(store.name):
+        home = VaultDirectory(found)
+        in_force: CurrentHeader | None = yield Work(home.read, terms.deadline)
         if in_force is None:
             break
         key = yield from store.get(Ref(VAULT, in_force.header.entry), terms)
@@ -75,59 +75,59 @@ def directory_of(room: str, store: Store, terms: Terms) -> Flow[str]:
     return found
 
 
-def prepare(directory: str) -> None:
+def make_record_directory(directory: str) -> None:
     """Make the directory of such a vault, and those above it, unless they are there.
 
     Raises:
         StoreError: it cannot be made.
     """
-    for path in _parts(directory):
+    for path in _list_levels(directory):
         make_directory(path, FAILURES)
 
 
-def rehearse(directory: str) -> None:
+def check_record_directory(directory: str) -> None:
     """For a dry run: check that the directory could be created and written, without creating anything."""
-    for path in _parts(directory):
-        rehearse_directory(path, FAILURES)
+    for path in _list_levels(directory):
+        check_can_make_directory(path, FAILURES)
 
 
-def _parts(directory: str) -> tuple[str, str, str]:
+def _list_levels(directory: str) -> tuple[str, str, str]:
     """Return the three directory levels, outermost first. Each must be private, even if it already exists."""
-    room = os.path.dirname(directory)
-    return os.path.dirname(room), room, directory
+    kind = os.path.dirname(directory)
+    return os.path.dirname(kind), kind, directory
 
 
-class SealedVault:
+class RecordVault:
     """An encrypted vault for internal records, created on the first write.
 
     Args:
-        store: see `vault_of`.
-        what, loss: see `explained`.
+        store: see `open_record_vault`.
+        what, loss: see `explain_vault_errors`.
 
     .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str, store: Store, what: str, loss: str) -> None:
         self._directory = directory
-        self._vault = vault_of(directory, store)
-        self._explained = partial(explained, what, directory, loss)
+        self._vault = open_record_vault(directory, store)
+        self._explain_errors = partial(explain_vault_errors, what, directory, loss)
 
-    def read(self, action: Callable[[Entries], T], terms: Terms, absent: T) -> Flow[T]:
+    def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
-        with self._explained():
+        with self._explain_errors():
             return (yield from self._vault.access.read(action, terms, absent))
 
-    def write(self, action: Callable[[Entries], None], terms: Terms) -> Flow[None]:
+    def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
         """Do ``action`` as one change."""
-        with self._explained():
+        with self._explain_errors():
             try:
                 yield from self._vault.access.write(action, terms)
-            except Moved:
-                yield Work(lambda: prepare(self._directory), terms.deadline)
+            except ReopenNeeded:
+                yield Work(lambda: make_record_directory(self._directory), terms.deadline)
                 yield from self._vault.admin.ensure(Mode.SEALED, terms)
                 yield from self._vault.access.write(action, terms)
 
-    def renew(self, terms: Terms) -> Flow[None]:
+    def rekey(self, terms: Terms) -> Flow[None]:
         """Give the vault a new key, if there is a vault; older copies of its file open only with the store's own."""
         try:
             yield from self._vault.admin.rekey(None, terms)
@@ -140,7 +140,7 @@ class SealedVault:
 
 
 @contextmanager
-def explained(what: str, directory: str, loss: str) -> Iterator[None]:
+def explain_vault_errors(what: str, directory: str, loss: str) -> Iterator[None]:
     """Add context to a record vault's errors, because the user did not create that vault and will not know it.
 
     Args:
@@ -157,7 +157,7 @@ def explained(what: str, directory: str, loss: str) -> Iterator[None]:
         ) from None
 
 
-def reseal(store: Store, terms: Terms) -> Flow[None]:
+def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
     """Rekey all record vaults whose keys are in ``store``, a vault that has just been rekeyed.
 
     The old key of that vault and a copy of it open its entries, and so the keys of the records: without new ones, also
@@ -168,8 +168,8 @@ def reseal(store: Store, terms: Terms) -> Flow[None]:
 
     .. versionadded:: 1.4
     """
-    for directory in directories():
-        vault = vault_of(directory, store)
+    for directory in list_record_directories():
+        vault = open_record_vault(directory, store)
         try:
             yield from vault.admin.rekey(None, terms)
         except NotFoundError:  # no records, or none that a key in this store opens
@@ -196,7 +196,7 @@ class KeyStore:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, operations: ChainedOperations) -> None:
+    def __init__(self, operations: BaseOperations) -> None:
         self._operations = operations.internally("the key of a sealed vault")
 
     @property
@@ -208,7 +208,7 @@ class KeyStore:
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         with value.bytes as view:
-            copy = Secret(view)  # `ChainedOperations.set` wipes what it stores
+            copy = Secret(view)  # `BaseOperations.set` wipes what it stores
         return self._operations.set(ref, copy, options)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:

@@ -1,4 +1,4 @@
-"""`Signer` and `PublicKey`: Ed25519 signatures (RFC 8032), which the public key checks without the store.
+"""`Signer` and `VerifyingKey`: Ed25519 signatures (RFC 8032), which the public key checks without the store.
 
 The private key is one entry of `ref.SCAN` and never leaves the store.
 """
@@ -12,8 +12,8 @@ from ..errors import CorruptError, NotFoundError
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
 from ..model.ref import SCAN
-from ..transports.files.descriptor import Failures
-from ..transports.files.reading import FileKind, named, reading_named
+from ..transports.files.descriptor import FileErrors
+from ..transports.files.reading import FileKind, describe_path, read_user_file_flow
 from .keys import StoreKey
 
 if TYPE_CHECKING:
@@ -25,11 +25,11 @@ _ID_DIGITS: Final = 16
 _SIGNATURE: Final = re.compile(r"[0-9a-f]{128}")
 
 _HINT: Final = "run `fw prove --public-key` on the machine that created the report to get its key"
-_PUBLIC: Final = FileKind("a public key", 1 << 16, Failures(hints={NotFoundError: _HINT}), _HINT)
-_PATIENCE: Final = 60.0  # seconds, if it is a pipe
+_PUBLIC: Final = FileKind("a public key", 1 << 16, FileErrors(hints={NotFoundError: _HINT}), _HINT)
+_READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 
-class PublicKey(NamedTuple):
+class VerifyingKey(NamedTuple):
     """A public key, which checks signatures.
 
     Attributes:
@@ -93,9 +93,9 @@ class Signer:
             seed[:] = bytes(len(seed))
 
     @property
-    def public(self) -> PublicKey:
+    def public(self) -> VerifyingKey:
         """The key that checks the signatures."""
-        return PublicKey(self._private().public_key().public_bytes_raw())
+        return VerifyingKey(self._private().public_key().public_bytes_raw())
 
     def sign(self, data: bytes) -> str:
         """The signature: 128 hexadecimal digits."""
@@ -110,7 +110,7 @@ _SIGNER: Final = StoreKey(KEY, "signatures", Signer)
 find, obtain = _SIGNER.find, _SIGNER.obtain
 
 
-def read_public(path: str) -> Flow[PublicKey]:
+def read_public_key(path: str) -> Flow[VerifyingKey]:
     """The public key in a file; ``-`` is standard input.
 
     Raises:
@@ -123,12 +123,12 @@ def read_public(path: str) -> Flow[PublicKey]:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
     from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
-    deadline = Deadline(_PATIENCE)
-    raw = (yield from reading_named(path, _PUBLIC, deadline)).raw
+    deadline = Deadline(_READ_TIMEOUT)
+    raw = (yield from read_user_file_flow(path, _PUBLIC, deadline)).raw
     try:
         key = load_pem_public_key(raw)
         if not isinstance(key, Ed25519PublicKey):
             raise ValueError
     except (ValueError, UnsupportedAlgorithm):
-        raise CorruptError(f"{named(path)}: not an Ed25519 public key in PEM format", hint=_HINT) from None
-    return PublicKey(key.public_bytes_raw())
+        raise CorruptError(f"{describe_path(path)}: not an Ed25519 public key in PEM format", hint=_HINT) from None
+    return VerifyingKey(key.public_bytes_raw())

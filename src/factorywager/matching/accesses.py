@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from ..detection.login import Login
-from .parts import Part, Parts, is_small, parts
+from .parts import SecretPart, SecretParts, find_secret_parts, is_small
 from .tls_names import is_tls_option, normalize_name
 
 _LAST: Final = re.compile(r"(?P<parent>(?:.*\.)?)\"?(?P<name>[^.\"]+)\"?")
@@ -24,7 +24,7 @@ _FIELD: Final = re.compile(
     r"|(?P<database>databasename|database|dbname|initialcatalog|db|path)"
     r"|(?P<engine>engine|scheme|dialect|adapter|driver|connection|protocol))"
 )
-_PARTED: Final = re.compile(r"[\s_-]")
+_SEPARATORS: Final = re.compile(r"[\s_-]")
 _REPEATED: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
 _NESTED: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
 _SERVICE: Final = re.compile(r"[?& ]service=|\Aservice=")
@@ -35,7 +35,7 @@ class FoundLogin(NamedTuple):
     """A login, and its server.
 
     Attributes:
-        name: that of the password, as `Part.name`.
+        name: that of the password, as `SecretPart.name`.
         login: its user is ``None`` if the text has none.
         engine: the kind of server, as the text has it, in lower case: ``postgres``, ``mysql``; or empty.
         hosts: each with its port, if the text has one; empty if it has none.
@@ -64,38 +64,38 @@ class FoundLogin(NamedTuple):
         )
 
 
-def accesses(text: str) -> list[FoundLogin]:
+def find_logins(text: str) -> list[FoundLogin]:
     """The logins in a text; none in a password by itself."""
-    return _accesses(parts(text, public=True), text)
+    return _group_logins(find_secret_parts(text, public=True), text)
 
 
-def secrets_in(text: str) -> list[Login]:
+def list_contained_secrets(text: str) -> list[Login]:
     """The parts of a value that other texts may hold: itself, the logins in it, and the secrets in it."""
-    every = parts(text, public=True)
-    found = _accesses(every)
+    every = find_secret_parts(text, public=True)
+    found = _group_logins(every)
     known = {access.login.password for access in found}
     others = [Login(None, part.text) for part in every if part.is_secret and part.text not in known]
-    return [Login(None, _body(text)), *(access.login for access in found), *others]
+    return [Login(None, _strip_newline(text)), *(access.login for access in found), *others]
 
 
-def holds(text: str, secrets: Collection[Login]) -> bool:
+def contains_secret(text: str, secrets: Collection[Login]) -> bool:
     """Whether a text is one of these secrets, or has it within.
 
     Args:
-        secrets: see `secrets_in`.
+        secrets: see `list_contained_secrets`.
     """
     passwords = {secret.password for secret in secrets}
-    if _body(text) in passwords:
+    if _strip_newline(text) in passwords:
         return True
-    every = parts(text, public=True)
-    found = _accesses(every)
+    every = find_secret_parts(text, public=True)
+    found = _group_logins(every)
     if any(access.has(secret) for access in found for secret in secrets):
         return True
     others = {access.name for access in found}  # of another user, with the same password
     return any(part.is_secret and part.text in passwords and part.name not in others for part in every)
 
 
-def following(text: str, old: str, new: str) -> str | None:
+def apply_secret_change(text: str, old: str, new: str) -> str | None:
     """Update a text that contains part of the value ``old`` with the corresponding part of ``new``.
 
     Returns:
@@ -106,17 +106,17 @@ def following(text: str, old: str, new: str) -> str | None:
     """
     if text == old:
         return new
-    after, body = text, _body(text)
-    for before, then in _changes(old, new):
+    after, body = text, _strip_newline(text)
+    for before, then in _pair_changes(old, new):
         if body == before.password:
             return then.password + text[len(body) :]
         if before.user is not None and text == before.user:
             return then.user
-        after = with_login(after, before, then)
+        after = replace_login(after, before, then)
     return None if after == text else after
 
 
-def with_login(text: str, before: Login, then: Login) -> str:
+def replace_login(text: str, before: Login, then: Login) -> str:
     """The text with a different login wherever it has this one, or its password by itself.
 
     Raises:
@@ -124,8 +124,8 @@ def with_login(text: str, before: Login, then: Login) -> str:
     """
     user = None if then.user == before.user else then.user
     while True:
-        every = parts(text, public=True)
-        found = _accesses(every)
+        every = find_secret_parts(text, public=True)
+        found = _group_logins(every)
         access = next((each for each in found if each.has(before) and not each.has(then)), None)
         if access is None:
             break
@@ -137,23 +137,23 @@ def with_login(text: str, before: Login, then: Login) -> str:
         if part is None:
             break
         text = part.put(then.password)
-        every = parts(text, public=True)
+        every = find_secret_parts(text, public=True)
     return text
 
 
-def _changes(old: str, new: str) -> list[tuple[Login, Login]]:
+def _pair_changes(old: str, new: str) -> list[tuple[Login, Login]]:
     """The secrets within a value, each with its replacement; or else the value itself with the new one."""
-    first, last = secrets_in(old), secrets_in(new)
+    first, last = list_contained_secrets(old), list_contained_secrets(new)
     within = list(zip(first[1:], last[1:], strict=False)) if len(first) == len(last) else []
     return [(before, then) for before, then in within if before != then] or [(first[0], last[0])]
 
 
-def _body(text: str) -> str:
+def _strip_newline(text: str) -> str:
     """A value without the line end that some programs leave behind it."""
     return text.rstrip("\r\n")
 
 
-def _accesses(every: Parts, text: str = "") -> list[FoundLogin]:
+def _group_logins(every: SecretParts, text: str = "") -> list[FoundLogin]:
     """The logins that the values of a text make.
 
     Args:
@@ -162,10 +162,10 @@ def _accesses(every: Parts, text: str = "") -> list[FoundLogin]:
     members = [*((part.name, part.text) for part in every), *_read_json_switches(text)] if text else []
     if not _SERVICE.search(text):  # in a document, the word means something else
         members = [member for member in members if member[0].rpartition(".")[2] != "service"]
-    groups: dict[tuple[str, str], dict[str, Part]] = {}
+    groups: dict[tuple[str, str], dict[str, SecretPart]] = {}
     for part in every:
         last = _LAST.fullmatch(part.name)
-        field = None if last is None else _FIELD.fullmatch(_PARTED.sub("", last["name"]).lower())
+        field = None if last is None else _FIELD.fullmatch(_SEPARATORS.sub("", last["name"]).lower())
         # within a text that is certain, a password may look like a login
         if last is not None and field is not None and (part.is_certain or not every.is_certain):
             groups.setdefault((last["parent"], field["of"]), {}).setdefault(str(field.lastgroup), part)
@@ -174,7 +174,7 @@ def _accesses(every: Parts, text: str = "") -> list[FoundLogin]:
         if "password" in fields and fields["password"].text:
             common = groups.get((parent, ""), {})
             merged = {**common, **fields} if "user" in fields or "password" not in common else fields
-            found.append(_access(merged, tuple(_select_tls_options(members, parent, prefix))))
+            found.append(_make_login(merged, tuple(_select_tls_options(members, parent, prefix))))
     return found
 
 
@@ -195,7 +195,7 @@ def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str
 
 
 def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
-    """The booleans of a JSON document, such as ``"ssl": true``, which `parts` omits."""
+    """The booleans of a JSON document, such as ``"ssl": true``, which `find_secret_parts` omits."""
     try:
         pending = [("", json.loads(text))] if text.lstrip().startswith("{") and is_small(text) else []
     except (ValueError, RecursionError):
@@ -210,7 +210,7 @@ def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
             pending += [(f"{name}[{at}]", member) for at, member in enumerate(value)]
 
 
-def _access(fields: Mapping[str, Part], tls_options: tuple[tuple[str, str], ...]) -> FoundLogin:
+def _make_login(fields: Mapping[str, SecretPart], tls_options: tuple[tuple[str, str], ...]) -> FoundLogin:
     texts = {field: part.text for field, part in fields.items()}
     engine = texts.get("engine", "").lower()
     user = texts.get("user") or ("default" if engine.startswith("redis") else None)  # as its URLs mean it
@@ -234,9 +234,9 @@ def _with_port(host: str, port: str) -> str:
     return host if not port or re.search(r":[0-9]+\Z", host.rpartition("]")[2]) else f"{host}:{port}"
 
 
-def _put(password: Part, user: Part | None, login: Login) -> str:
+def _put(password: SecretPart, user: SecretPart | None, login: Login) -> str:
     text = password.put(login.password)
     if login.user is None or user is None or user.text == login.user:
         return text
-    again = (part for part in parts(text, public=True) if (part.name, part.text) == (user.name, user.text))
+    again = (part for part in find_secret_parts(text, public=True) if (part.name, part.text) == (user.name, user.text))
     return next(again).put(login.user)

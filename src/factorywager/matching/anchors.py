@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Final, NamedTuple
 
-from .escapes import characters, spellings
-from .forms import Form, Manner
+from .escapes import list_spellings, split_characters
+from .forms import EncodedForm, MatchMode
 
 _PIECE: Final = 16  # bytes
 _WHOLE: Final = 2 * _PIECE  # the longest form that is searched for as a whole
@@ -21,8 +21,8 @@ _UNBROKEN: Final = 16  # bytes of a run that is searched for in two halves: the 
 _LONG_RUN: Final = 8  # bytes; a shorter one is searched for together with what stands beside it
 HEADS: Final = (5, 3)  # bytes; the shortest value has six characters, with escapes among them
 _SHORT_RUN: Final = 5  # bytes; a shorter one occurs too often by chance, and is searched for with escapes beside it
-_MOST_NUMBERS: Final = 6
-_MOST_ESCAPES: Final = 3  # characters that may be escaped, in one piece: their forms multiply
+_MAX_NUMBERS: Final = 6
+_MAX_ESCAPES: Final = 3  # characters that may be escaped, in one piece: their forms multiply
 
 _NEW_LINE: Final = (
     r"(?:[ \t]*\r?\n[ \t]*(?:[-+#>|*;]|//|--)?[ \t]*|\x5c{1,8}(?:r\x5c{1,8})?n|(?:%(?:25)*0[dD])?%(?:25)*0[aA]"
@@ -30,7 +30,7 @@ _NEW_LINE: Final = (
 )
 
 
-class Piece(NamedTuple):
+class SearchPattern(NamedTuple):
     """A literal or a regular expression for the search engine.
 
     Attributes:
@@ -45,7 +45,7 @@ class Piece(NamedTuple):
     @property
     def expression(self) -> str:
         """The expression for the engine."""
-        return self.written or literal(self.text)
+        return self.written or escape_literal(self.text)
 
 
 class Anchor(NamedTuple):
@@ -56,23 +56,23 @@ class Anchor(NamedTuple):
         behind: the number of further bytes that the piece has.
     """
 
-    piece: Piece
+    piece: SearchPattern
     until: int
     behind: int = 0
 
 
-def anchors(form: Form) -> Iterator[Anchor]:
+def iter_anchors(form: EncodedForm) -> Iterator[Anchor]:
     """Pieces of a form: wherever the form occurs, so does one of them."""
     return _MAKERS[form.manner](form)
 
 
-def heads(form: Form) -> Iterator[bytes]:
+def iter_heads(form: EncodedForm) -> Iterator[bytes]:
     """Five bytes of each piece, or three, in lower case: data without any of them does not hold the form.
 
     A form of which no three bytes are certain has the empty head.
     """
-    if form.manner is Manner.TEXT and _longest_run(form.text)[1] < _SHORT_RUN:
-        units = characters(form.text)
+    if form.manner is MatchMode.TEXT and _longest_run(form.text)[1] < _SHORT_RUN:
+        units = split_characters(form.text)
         begin, end = _window(units)
         part = b"".join(units[begin:end])
         at, size = _longest_run(part)
@@ -90,18 +90,18 @@ def _longest_run(text: bytes) -> tuple[int, int]:
     return begin, end - begin
 
 
-def literal(text: bytes) -> str:
+def escape_literal(text: bytes) -> str:
     """A text as an expression; the engine's literals end at a NUL, and UTF-16 is full of them."""
     return "\\x" + text.hex("x").replace("x", "\\x")
 
 
-def _exact(form: Form) -> Iterator[Anchor]:
+def _anchor_exact(form: EncodedForm) -> Iterator[Anchor]:
     begin = max(0, len(form.text) // 2 - _PIECE)
     piece = form.text[begin : begin + _WHOLE]
-    yield Anchor(Piece(piece), begin + len(piece))
+    yield Anchor(SearchPattern(piece), begin + len(piece))
 
 
-def _wrapped(form: Form) -> Iterator[Anchor]:
+def _anchor_wrapped(form: EncodedForm) -> Iterator[Anchor]:
     """Two pieces: lines are at least 64 characters, so a break hits only one of them.
 
     They are adjacent, or the halves of a short form; of an odd number of characters, both have the one in the middle.
@@ -109,22 +109,22 @@ def _wrapped(form: Form) -> Iterator[Anchor]:
     text = form.text
     if len(text) < _PIECE:
         half = (len(text) + 1) // 2
-        yield Anchor(Piece(text[:half]), half)
-        yield Anchor(Piece(text[-half:]), len(text))
+        yield Anchor(SearchPattern(text[:half]), half)
+        yield Anchor(SearchPattern(text[-half:]), len(text))
         return
     half = min(_PIECE, len(text) // 2)
-    begin = _clear(text, 2 * half)
+    begin = _find_alphanumeric_run(text, 2 * half)
     for at in (begin, begin + half):
-        yield Anchor(Piece(text[at : at + half]), at + half)
+        yield Anchor(SearchPattern(text[at : at + half]), at + half)
 
 
-def _encoded(form: Form) -> Iterator[Anchor]:
+def _anchor_encoded(form: EncodedForm) -> Iterator[Anchor]:
     size = min(_PIECE, len(form.text))
-    begin = _clear(form.text, size)
-    yield Anchor(Piece(form.text[begin : begin + size]), begin + size)
+    begin = _find_alphanumeric_run(form.text, size)
+    yield Anchor(SearchPattern(form.text[begin : begin + size]), begin + size)
 
 
-def _clear(text: bytes, size: int) -> int:
+def _find_alphanumeric_run(text: bytes, size: int) -> int:
     """The beginning of ``size`` letters and digits, as near to the middle as possible."""
     middle = (len(text) - size) // 2
     if text[middle : middle + size].isalnum():
@@ -133,7 +133,7 @@ def _clear(text: bytes, size: int) -> int:
     return next((begin for begin in begins if text[begin : begin + size].isalnum()), middle)
 
 
-def _digits(form: Form) -> Iterator[Anchor]:
+def _anchor_digits(form: EncodedForm) -> Iterator[Anchor]:
     value = form.text
     size = len(value)
     per_pair = 2 + len(form.separator)
@@ -145,20 +145,20 @@ def _digits(form: Form) -> Iterator[Anchor]:
         begin |= 1  # the engine needs a tenth of a second more for several texts that end with the digits of a NUL
     for at in (begin, begin + count) if twice else (begin,):
         written = value[at : at + count].hex("?").replace("?", form.separator.decode())
-        yield Anchor(Piece(written.encode(), True), min(size, at + count))
+        yield Anchor(SearchPattern(written.encode(), True), min(size, at + count))
 
 
-def _numbers(form: Form) -> Iterator[Anchor]:
+def _anchor_numbers(form: EncodedForm) -> Iterator[Anchor]:
     """The numbers in the middle, between separators, so that none is a part of a longer number."""
     size = len(form.text)
-    count = max(1, min(size - 2, _MOST_NUMBERS))
+    count = max(1, min(size - 2, _MAX_NUMBERS))
     begin = (size - count) // 2
-    as_number = b"%03o" if form.manner is Manner.OCTAL else b"%d"
+    as_number = b"%03o" if form.manner is MatchMode.OCTAL else b"%d"
     written = form.separator.join(as_number % byte for byte in form.text[begin : begin + count])
-    yield Anchor(Piece(form.separator + written + form.separator), begin + count)
+    yield Anchor(SearchPattern(form.separator + written + form.separator), begin + count)
 
 
-def _text(form: Form) -> Iterator[Anchor]:
+def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
     value = form.text
     begin, size = _longest_run(value)
     end = begin + size
@@ -166,28 +166,28 @@ def _text(form: Form) -> Iterator[Anchor]:
         begin = max(begin, (begin + end) // 2 - _PIECE)
         middle = begin + min(_PIECE, (end - begin) // 2)
         end = min(end, middle + _PIECE)
-        yield Anchor(Piece(value[begin:middle]), middle)
-        yield Anchor(Piece(value[middle:end]), end)
+        yield Anchor(SearchPattern(value[begin:middle]), middle)
+        yield Anchor(SearchPattern(value[middle:end]), end)
     elif size >= _LONG_RUN or size == len(value):
-        yield Anchor(Piece(value[begin:end]), end)
+        yield Anchor(SearchPattern(value[begin:end]), end)
     elif size >= _SHORT_RUN:
         run = value[begin:end]
-        expression = literal(run)
+        expression = escape_literal(run)
         if not (run.isdigit() or run[1:].islower() or run.isupper()):  # it is not a word
-            yield Anchor(Piece(run), end)
+            yield Anchor(SearchPattern(run), end)
             return
         if begin:
             expression = _one_of(b"0123456789ABCDEFabcdefnrtv;'\" \t\n+#>|*;/-", value[begin - 1]) + expression
         if end < len(value):
             expression += _one_of(b"\\%&='\"+ \t\r\n`^$\x83{}<", value[end])
-        yield Anchor(Piece(run, False, expression), end, int(end < len(value)))
+        yield Anchor(SearchPattern(run, False, expression), end, int(end < len(value)))
     else:
         yield from _with_escapes(value)
 
 
-def is_unbroken(form: Form) -> bool:
+def survives_line_breaks(form: EncodedForm) -> bool:
     """Whether a line that is broken anywhere leaves a piece whole: the ends of lines need not be searched for."""
-    return form.manner is not Manner.TEXT or _longest_run(form.text)[1] >= _UNBROKEN
+    return form.manner is not MatchMode.TEXT or _longest_run(form.text)[1] >= _UNBROKEN
 
 
 def _one_of(text: bytes, byte: int) -> str:
@@ -201,7 +201,7 @@ def _length(span: tuple[int, int]) -> int:
 
 def _with_escapes(value: bytes) -> Iterator[Anchor]:
     """The part with most letters and digits, with each way to write the others."""
-    units = characters(value)
+    units = split_characters(value)
     begin, end = _window(units)
     while begin < end - 1 and units[begin] == b"\n":
         begin += 1  # Vectorscan misses some texts if expressions of one set begin with the same alternatives
@@ -211,18 +211,18 @@ def _with_escapes(value: bytes) -> Iterator[Anchor]:
     tail = units[begin:end]
     written = {
         text
-        for spelling in spellings(tail)
+        for spelling in list_spellings(tail)
         for text in product(*({unit, way if unit != b"\n" else unit} for unit, way in zip(tail, spelling, strict=True)))
     }
     for text in sorted(written):
-        expression = "".join(_NEW_LINE if unit == b"\n" else literal(unit) for unit in text)
-        yield Anchor(Piece(b"", False, expression), until)
+        expression = "".join(_NEW_LINE if unit == b"\n" else escape_literal(unit) for unit in text)
+        yield Anchor(SearchPattern(b"", False, expression), until)
 
 
 def _window(units: list[bytes]) -> tuple[int, int]:
     """Begin and end of the longest part with the fewest characters that may be escaped."""
     best, found = (0, 0), (0, 0)
-    for most in range(1, _MOST_ESCAPES + 1):
+    for most in range(1, _MAX_ESCAPES + 1):
         begin = escapes = 0
         for end, unit in enumerate(units, 1):
             escapes += not unit.isalnum()
@@ -237,7 +237,7 @@ def _window(units: list[bytes]) -> tuple[int, int]:
     return best
 
 
-def _wide(form: Form) -> Iterator[Anchor]:
+def _anchor_utf16(form: EncodedForm) -> Iterator[Anchor]:
     """A piece without its last NUL, so that both byte orders have it."""
     value = form.text
     begin, size = _longest_run(value)
@@ -245,16 +245,16 @@ def _wide(form: Form) -> Iterator[Anchor]:
     if size < 3:
         begin, end = max(0, len(value) // 2 - 2), len(value) // 2 + 2
     end = min(end, begin + _PIECE)
-    yield Anchor(Piece(value[begin:end].decode().encode("utf-16-le")[:-1]), end)
+    yield Anchor(SearchPattern(value[begin:end].decode().encode("utf-16-le")[:-1]), end)
 
 
 _MAKERS: Final = {
-    Manner.EXACT: _exact,
-    Manner.ENCODED: _encoded,
-    Manner.TEXT: _text,
-    Manner.WIDE: _wide,
-    Manner.WRAPPED: _wrapped,
-    Manner.DIGITS: _digits,
-    Manner.NUMBERS: _numbers,
-    Manner.OCTAL: _numbers,
+    MatchMode.EXACT: _anchor_exact,
+    MatchMode.ENCODED: _anchor_encoded,
+    MatchMode.TEXT: _anchor_text,
+    MatchMode.WIDE: _anchor_utf16,
+    MatchMode.WRAPPED: _anchor_wrapped,
+    MatchMode.DIGITS: _anchor_digits,
+    MatchMode.NUMBERS: _anchor_numbers,
+    MatchMode.OCTAL: _anchor_numbers,
 }

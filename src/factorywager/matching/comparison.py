@@ -1,10 +1,11 @@
 """Compare a form of a value with the data around a place where a piece of it was found.
 
 Encoders do not agree on what they escape: each URL library, JSON library and shell has its own set, so the forms of a
-value cannot be listed.  Instead `Matcher` compares each character of the value with everything that can stand for it.
-A value that holds several quotes or backslashes has several readings; all are followed at once, so that time is linear.
+value cannot be listed.  Instead `TextMatcher` compares each character of the value with everything that can stand for
+it. A value that holds several quotes or backslashes has several readings; all are followed at once, so that time is
+linear.
 
-`Digits` compares the numbers of the value's bytes: ``a1:b2``, ``0xa1, 0xb2``, ``161, 178``.
+`DigitMatcher` compares the numbers of the value's bytes: ``a1:b2``, ``0xa1, 0xb2``, ``161, 178``.
 """
 
 from __future__ import annotations
@@ -14,9 +15,21 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Final, NamedTuple
 
-from .escapes import escapes
-from .forms import Manner
-from .notations import BEGINS_GAP, LONGEST, LONGEST_TAGS, MOST, NOTATIONS, PLAIN, READERS, WRAPPED, Data, gaps, readings
+from .escapes import list_escapes
+from .forms import MatchMode
+from .notations import (
+    GAP_START_BYTES,
+    MAX_ESCAPE_LENGTH,
+    MAX_READINGS,
+    MAX_TAGS_LENGTH,
+    NOTATIONS,
+    PLAIN,
+    READERS,
+    WRAPPED,
+    Data,
+    find_gap_ends,
+    iter_readings,
+)
 
 # The text before a pair of digits, forwards and backwards.  A percent sign may be encoded again, or be the
 # value's own, so that both are tried.
@@ -44,36 +57,36 @@ _PER_PAIR: Final = 48  # bytes: a separator, and a broken line
 _EXPRESSIONS: Final = {16: (_PAIRS, _PAIRS_BACK), 10: (_NUMBERS, _NUMBERS_BACK), 8: (_OCTALS, _OCTALS_BACK)}
 
 
-class Digits:
+class DigitMatcher:
     """Compares a value with the numbers of its bytes, whatever stands between them.
 
     Args:
         base: 16, for pairs of hexadecimal digits; 10; or 8.
 
     Attributes:
-        begun: see `Matcher`.
+        partial_length: see `TextMatcher`.
     """
 
     def __init__(self, value: Data, base: int = 16) -> None:
         self._value = value
         self._base = base
-        self.begun: int | None = None
+        self.partial_length: int | None = None
         self._behind, self._before = _EXPRESSIONS[base]
 
-    def behind(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """See `Matcher.behind`; the notation is not known."""
+    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
+        """See `TextMatcher.match_forward`; the notation is not known."""
         for number, byte in enumerate(self._value[index:], index):
             ends = (pair.match(data, at, at + _PER_PAIR) for pair in self._behind)
             end = next((found.end() for found in ends if found and int(found[1], self._base) == byte), None)
             if end is None:
                 if len(data) - at < _PER_PAIR and _CUT_OFF_DIGITS.fullmatch(data, at):
-                    self.begun = number
+                    self.partial_length = number
                 return None
             at = end
         return at, PLAIN
 
-    def before(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """See `Matcher.before`; the notation is not known."""
+    def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
+        """See `TextMatcher.match_backward`; the notation is not known."""
         value, base = self._value, self._base
         for left in range(index - 1, -1, -1):
             text = bytes(data[max(0, at - _PER_PAIR) : at])[::-1]
@@ -97,7 +110,7 @@ _RUN: Final = re.compile(rb"\\+")
 _ONE_WORD: Final = re.compile(rb"[^\s\"'{}<>]{16,}")
 
 
-class Matcher:
+class TextMatcher:
     """Compares a value with text, in either direction from a position.
 
     Args:
@@ -105,16 +118,17 @@ class Matcher:
         wrapped: whether white space may be anywhere in the text: it is an encoding, and lines are broken.
 
     Attributes:
-        begun: the number of bytes of the value that `behind` has read, if the data ends within the value.
+        partial_length: the number of bytes of the value that `match_forward` has read, if the data ends within the
+            value.
     """
 
     def __init__(self, value: Data, *, wrapped: bool = False) -> None:
         self._value = value
         self._wrapped = wrapped
         self._may_wrap = _ONE_WORD.fullmatch(value) is not None
-        self.begun: int | None = None
+        self.partial_length: int | None = None
 
-    def behind(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
+    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
         """The end of the value, of which ``data`` holds ``value[index:]`` from ``at`` on, and its notation."""
         value, size = self._value, len(data)
         while index < len(value) and at < size and data[at] == value[index] and data[at] not in READERS:
@@ -128,20 +142,20 @@ class Matcher:
             while todo:
                 here = todo.pop()
                 if here >= size:
-                    self.begun = index
+                    self.partial_length = index
                     continue
                 kinds, byte = reached[here], data[here]
                 if byte == value[index]:
                     states.setdefault(here + 1, kinds)
-                if self._wrapped and byte in BEGINS_GAP:
-                    for end in gaps(data, here):
+                if self._wrapped and byte in GAP_START_BYTES:
+                    for end in find_gap_ends(data, here):
                         if end not in reached:
                             reached[end] = kinds
                             todo.append(end)
                 if byte not in READERS:
                     continue
-                if size - here < LONGEST and self._is_cut_off(bytes(data[here:]), value[index]):
-                    self.begun = index
+                if size - here < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[here:]), value[index]):
+                    self.partial_length = index
                 if byte == 0x0D and value[index] == 0x0A:
                     reached.setdefault(here + 1, kinds)
                     todo.append(here + 1)
@@ -157,16 +171,16 @@ class Matcher:
                             waiting.setdefault(index + len(text), {}).setdefault(end, kinds | {kind})
             if not states and not waiting:
                 return None
-            if len(states) > MOST:
-                states = dict(sorted(states.items())[:MOST])
+            if len(states) > MAX_READINGS:
+                states = dict(sorted(states.items())[:MAX_READINGS])
             index += 1
         states = {**waiting.pop(len(value), {}), **states}
         if not states:
             return None
         end = min(states)
-        return end, _named(states[end])
+        return end, _choose_notation(states[end])
 
-    def before(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
+    def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
         """The beginning of the value, of which ``data`` holds ``value[:index]`` up to ``at``, and its notation."""
         value = self._value
         while 1 < index < len(value) and value[index] != 0x0A and at and data[at - 1] == value[index - 1] in _CERTAIN:
@@ -192,19 +206,19 @@ class Matcher:
                             todo.append(begin)
                     elif left >= len(text) and value[left - len(text) : left] == text:
                         reached[left - len(text)].setdefault(begin, kinds | {kind})
-            if len(reached[left - 1]) > MOST:
-                reached[left - 1] = dict(sorted(reached[left - 1].items())[-MOST:])
+            if len(reached[left - 1]) > MAX_READINGS:
+                reached[left - 1] = dict(sorted(reached[left - 1].items())[-MAX_READINGS:])
             reached[left] = {}
             if not any(reached[max(0, left - 5) : left]):
                 return None
         if not reached[0]:
             return None
         begin = max(reached[0])
-        return begin, _named(reached[0][begin])
+        return begin, _choose_notation(reached[0][begin])
 
     def _readings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-        """See `readings`; the ends of two lines are together a short value by chance."""
-        return (each for each in readings(data, at) if self._may_wrap or each[2] != WRAPPED)
+        """See `iter_readings`; the ends of two lines are together a short value by chance."""
+        return (each for each in iter_readings(data, at) if self._may_wrap or each[2] != WRAPPED)
 
     def _is_cut_off(self, tail: bytes, byte: int) -> bool:
         return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, byte)
@@ -218,13 +232,13 @@ class Matcher:
         last = data[at - 1] if at else 0x41
         if is_plain and last not in _ENDS_GAP and not (self._wrapped and last in b"\"'`"):
             return  # letters and digits are not escaped; only a broken line can be here
-        reach = LONGEST_TAGS if self._may_wrap and last == _ENDS_TAG else LONGEST
+        reach = MAX_TAGS_LENGTH if self._may_wrap and last == _ENDS_TAG else MAX_ESCAPE_LENGTH
         for begin in range(at - 1, max(-1, at - 1 - reach), -1):
             if data[begin] in READERS:
                 for text, end, kind in self._readings(data, begin):
                     if end == at and (not is_plain or not text):
                         yield begin, text, kind
-                if self._wrapped and at in gaps(data, begin):
+                if self._wrapped and at in find_gap_ends(data, begin):
                     yield begin, b"", PLAIN
 
 
@@ -233,29 +247,29 @@ def _is_cut_off(tail: bytes, byte: int) -> bool:
     if _CUT_OFF.fullmatch(tail):
         return True
     short = _RUN.sub(b"\\\\", tail)
-    return any(len(short) < len(way) and way.startswith(short) for way in _ways(byte))
+    return any(len(short) < len(way) and way.startswith(short) for way in _list_encodings(byte))
 
 
 @cache
-def _ways(byte: int) -> frozenset[bytes]:
+def _list_encodings(byte: int) -> frozenset[bytes]:
     """Each way to write a byte of ASCII, with one backslash for several; the first byte of any other character."""
     if byte > 0x7F:
         return frozenset((b"\\u0000", b"%00", b"&#0000;", b"\\x00", b"\\000"))
-    return frozenset(_RUN.sub(b"\\\\", way) for way in escapes(bytes((byte,))))
+    return frozenset(_RUN.sub(b"\\\\", way) for way in list_escapes(bytes((byte,))))
 
 
-def _named(kinds: frozenset[str]) -> str:
+def _choose_notation(kinds: frozenset[str]) -> str:
     return next((kind for kind in NOTATIONS if kind in kinds), PLAIN)
 
 
-SPREAD: Final = 8  # bytes that one byte of a value may take in text: `0xa1, `, `\\\\u00e4`
+MAX_EXPANSION: Final = 8  # bytes that one byte of a value may take in text: `0xa1, `, `\\\\u00e4`
 CONTEXT: Final = 256  # bytes more: white space, and bytes that show what a form is part of
 
-BASES: Final = {Manner.DIGITS: 16, Manner.NUMBERS: 10, Manner.OCTAL: 8}  # of numbers of bytes
-_LITERAL: Final = frozenset(Manner) - BASES.keys() - {Manner.WIDE}  # whose own bytes can stand in the data
+BASES: Final = {MatchMode.DIGITS: 16, MatchMode.NUMBERS: 10, MatchMode.OCTAL: 8}  # of numbers of bytes
+_LITERAL: Final = frozenset(MatchMode) - BASES.keys() - {MatchMode.WIDE}  # whose own bytes can stand in the data
 
 
-class FormPlace(NamedTuple):
+class FormMatch(NamedTuple):
     """The place of a form in the data.
 
     Attributes:
@@ -267,52 +281,52 @@ class FormPlace(NamedTuple):
     notation: str
 
 
-def matcher(text: Data, manner: Manner) -> Digits | Matcher:
+def make_matcher(text: Data, manner: MatchMode) -> DigitMatcher | TextMatcher:
     """Compares a form character by character."""
     base = BASES.get(manner)
-    return Digits(text, base) if base else Matcher(text, wrapped=manner is not Manner.TEXT)
+    return DigitMatcher(text, base) if base else TextMatcher(text, wrapped=manner is not MatchMode.TEXT)
 
 
-def whole(view: memoryview, text: Data, manner: Manner, until: int, end: int) -> FormPlace | None:
+def match_form(view: memoryview, text: Data, manner: MatchMode, until: int, end: int) -> FormMatch | None:
     """The place of a form whose first ``until`` bytes end at ``end``, if all of it is there."""
     begin = end - until
     if manner in _LITERAL and begin >= 0 and view[begin : begin + len(text)] == text:
-        return FormPlace(begin, begin + len(text), PLAIN)
-    if manner is Manner.EXACT:
+        return FormMatch(begin, begin + len(text), PLAIN)
+    if manner is MatchMode.EXACT:
         return None
-    if manner is Manner.WIDE:
-        return _wide(view, text, until, end)
-    return _around(view, text, manner, until, end)
+    if manner is MatchMode.WIDE:
+        return _match_utf16(view, text, until, end)
+    return _match_escaped(view, text, manner, until, end)
 
 
-def _around(view: memoryview, text: Data, manner: Manner, until: int, end: int) -> FormPlace | None:
-    compared = matcher(text, manner)
-    spread = SPREAD * len(text) + CONTEXT
+def _match_escaped(view: memoryview, text: Data, manner: MatchMode, until: int, end: int) -> FormMatch | None:
+    compared = make_matcher(text, manner)
+    spread = MAX_EXPANSION * len(text) + CONTEXT
     low, high = max(0, end - spread), min(len(view), end + spread)
     data = view[low:high].tobytes()
-    behind = compared.behind(data, end - low, until)
+    behind = compared.match_forward(data, end - low, until)
     if behind is None:
         return None
-    before = compared.before(data, end - low, until)
+    before = compared.match_backward(data, end - low, until)
     if before is None:
         return None
     notation = next((kind for kind in (before[1], behind[1]) if kind != PLAIN), PLAIN)
-    return FormPlace(low + before[0], low + behind[0], notation)
+    return FormMatch(low + before[0], low + behind[0], notation)
 
 
-def _wide(view: memoryview, text: Data, until: int, end: int) -> FormPlace | None:
+def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatch | None:
     """The same in UTF-16: its bytes that are not NUL are compared as if there were no others."""
-    spread = 2 * (SPREAD * len(text) + CONTEXT)
+    spread = 2 * (MAX_EXPANSION * len(text) + CONTEXT)
     low = max((end - 1) % 2, end - 1 - spread)
     low += (end - 1 - low) % 2
     data = view[low : end + spread].tobytes()
     narrow, others = data[::2], data[1::2]
     at = (end - 1 - low) // 2 + 1
     with memoryview(narrow) as around:
-        found = whole(around, text, Manner.TEXT, until, at)
+        found = match_form(around, text, MatchMode.TEXT, until, at)
     if found is None or any(others[found.begin : found.end - 1]):
         return None
     first = low + 2 * found.begin
     # whether NULs precede the characters or follow them
     is_big = first > 0 and view[first - 1] == 0 and (len(others) < found.end or others[found.end - 1] != 0)
-    return FormPlace(first - is_big, low + 2 * found.end - is_big, found.notation)
+    return FormMatch(first - is_big, low + 2 * found.end - is_big, found.notation)

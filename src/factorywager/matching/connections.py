@@ -20,12 +20,12 @@ from typing import Final
 from urllib.parse import quote, unquote
 
 from ..detection.heuristics import UUID, entropy
-from ..detection.login import SCHEME, account_of
-from ..formats.document import Document, cannot_hold
-from ..formats.found import Found
-from ..formats.manifests import as_base64, of_base64
+from ..detection.login import SCHEME, find_userinfo
+from ..formats.document import Document, make_unwritable_error
+from ..formats.found import FoundValue
+from ..formats.manifests import decode_base64_text, make_base64_writer
 
-LONGEST: Final = 1 << 14  # characters; so that no text takes long, whatever its quotes are
+MAX_LENGTH: Final = 1 << 14  # characters; so that no text takes long, whatever its quotes are
 
 _WEB: Final = ("http", "https", "ws", "wss")
 _LIBPQ: Final = ("postgresql", "postgres")
@@ -36,7 +36,7 @@ _KEY: Final = re.compile(r"(?=.*[0-9].*[0-9])(?=.*[A-Za-z])[A-Za-z0-9_.~:+=-]{16
 _WORDS: Final = re.compile(
     r"(?:[^A-Za-z0-9]{0,2}(?:[A-Za-z]{1,14}[0-9]{0,4}|[0-9]{1,8}[A-Za-z]{0,3})(?![A-Za-z0-9])){1,64}"
 )
-_LEAST_BITS: Final = 2.8  # for each character; 32 random hexadecimal digits have 3.4 to 3.9
+_MIN_ENTROPY: Final = 2.8  # for each character; 32 random hexadecimal digits have 3.4 to 3.9
 
 _PAIR: Final = re.compile(
     r"[\s;]*(?P<name>[A-Za-z_][^=;{}\"'\n]{0,99}?)\s*=\s*"
@@ -44,7 +44,7 @@ _PAIR: Final = re.compile(
 )
 _ENDS: Final = {"{": "}", '"': '"', "'": "'"}
 _SAFE: Final = re.compile(r"[^\s;=\"'{}]+(?: [^\s;=\"'{}]+)*")
-_OF_ODBC: Final = re.compile(r"(?i)(?:\A|;)\s*(?:driver|dsn)\s*=|\Ajdbc:|\Asqlserver:")
+_ODBC_SIGNS: Final = re.compile(r"(?i)(?:\A|;)\s*(?:driver|dsn)\s*=|\Ajdbc:|\Asqlserver:")
 _CONNINFO: Final = re.compile(
     r"\s*(?P<name>[A-Za-z_][A-Za-z0-9_.]{0,99})\s*=\s*(?P<value>'(?:[^'\\]|\\.)*+'(?=\s|\Z)|(?!')(?:[^\s\\]|\\.)*+)",
     re.DOTALL,
@@ -74,7 +74,7 @@ _PUBLIC: Final = frozenset(
 
 def is_key(text: str) -> bool:
     """Whether a text without a name, such as a part of a path, is long and random enough to be a key."""
-    return _KEY.fullmatch(text) is not None and _WORDS.fullmatch(text) is None and entropy(text) >= _LEAST_BITS
+    return _KEY.fullmatch(text) is not None and _WORDS.fullmatch(text) is None and entropy(text) >= _MIN_ENTROPY
 
 
 def _member(
@@ -84,27 +84,27 @@ def _member(
     read: Callable[[str], str],
     write: Callable[[str], str],
     secret: bool | None = None,
-) -> Found:
+) -> FoundValue:
     short = re.sub(r"[\s_-]", "", name).lower()
     if secret is None:
         secret = True if short in _PASSWORDS else False if short in _PUBLIC else None
     place = document.place(*span, lambda new: write(new).encode())
-    return Found(name, read(document.text[slice(*span)]), places=(place,), secret=secret)
+    return FoundValue(name, read(document.text[slice(*span)]), places=(place,), secret=secret)
 
 
-def _encoded(text: str) -> str:
+def _percent_encode(text: str) -> str:
     return quote(text, safe="")
 
 
 # --- URLs -----------------------------------------------------------------------------------------
 
 
-def _url(document: Document) -> Iterator[Found]:
+def _url(document: Document) -> Iterator[FoundValue]:
     text = document.text
     scheme = SCHEME.match(text)
     if scheme is None:
         return
-    name, account = scheme["name"].lower(), account_of(text)
+    name, account = scheme["name"].lower(), find_userinfo(text)
     has_pairs = scheme["jdbc"] is not None or name == "sqlserver"
     yield _member(document, "scheme", scheme.span("name"), str, str, False)
     if account is not None:
@@ -113,23 +113,23 @@ def _url(document: Document) -> Iterator[Found]:
     end = min(
         (at for mark in ("/?#;" if has_pairs else "/?#") if (at := text.find(mark, begin)) >= 0), default=len(text)
     )
-    yield _member(document, "host", (begin, end), unquote, _encoded, False)
-    yield from _behind(document, end, name, has_pairs=has_pairs)
+    yield _member(document, "host", (begin, end), unquote, _percent_encode, False)
+    yield from _read_path_and_query(document, end, name, has_pairs=has_pairs)
 
 
-def _account(document: Document, begin: int, end: int, scheme: str) -> Iterator[Found]:
+def _account(document: Document, begin: int, end: int, scheme: str) -> Iterator[FoundValue]:
     colon = document.text.find(":", begin, end)
     user = (begin, end if colon < 0 else colon)
     name = unquote(document.text[slice(*user)])
     password = "" if colon < 0 else document.text[colon + 1 : end]
     # a token alone logs in: https://TOKEN@…, https://TOKEN:x-oauth-basic@…
     is_token = scheme in _WEB and password in ("", "x-oauth-basic") and is_key(name)
-    yield _member(document, "user", user, unquote, _encoded, is_token)
+    yield _member(document, "user", user, unquote, _percent_encode, is_token)
     if colon >= 0:
-        yield _member(document, "password", (colon + 1, end), unquote, _encoded, not is_token)
+        yield _member(document, "password", (colon + 1, end), unquote, _percent_encode, not is_token)
 
 
-def _behind(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Iterator[Found]:
+def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Iterator[FoundValue]:
     """The values after the host: the parts of a path, and parameters."""
     text = document.text
     marks = [first for mark in ("?#;" if has_pairs else "?#") if (first := text.find(mark, at)) >= 0]
@@ -139,16 +139,16 @@ def _behind(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Ite
     for part in re.compile(r"[^/]+").finditer(text, at, end):
         is_last = text.find("/", part.end(), end - 1) < 0
         is_secret = scheme in _WEB and is_key(unquote(part[0])) and (is_last or not UUID.fullmatch(part[0]))
-        yield _member(document, "path", part.span(), unquote, _encoded, is_secret)
+        yield _member(document, "path", part.span(), unquote, _percent_encode, is_secret)
     if end < len(text) and text[end] in ";:":
-        yield from _members(document, _PAIR, end + 1, unquoted, _quoting(text))
+        yield from _members(document, _PAIR, end + 1, unquote_value, _make_quoter(text))
         return
-    plus = unquote if scheme in _LIBPQ else _of_form
+    plus = unquote if scheme in _LIBPQ else _decode_form_value
     for found in _PARAMETER.finditer(text, end + 1):
-        yield _member(document, unquote(found[1].lstrip("?#")), found.span(2), plus, _encoded)
+        yield _member(document, unquote(found[1].lstrip("?#")), found.span(2), plus, _percent_encode)
 
 
-def _of_form(text: str) -> str:
+def _decode_form_value(text: str) -> str:
     """A parameter, in which a plus sign is a space unless the writer shows that it is not."""
     return unquote(text if _ENCODED_PLUS.search(text) else text.replace("+", " "))
 
@@ -162,7 +162,7 @@ def _members(
     begin: int,
     read: Callable[[str], str],
     write: Callable[[str, str], str],
-) -> Iterator[Found]:
+) -> Iterator[FoundValue]:
     """Every pair from a position on; none unless they are all of the text."""
     founds, at = [], begin
     while (found := pattern.match(document.text, at)) is not None:
@@ -173,23 +173,23 @@ def _members(
         yield from founds
 
 
-def _pairs(document: Document) -> Iterator[Found]:
+def _pairs(document: Document) -> Iterator[FoundValue]:
     if ";" in document.text and "=" in document.text:
-        yield from _members(document, _PAIR, 0, unquoted, _quoting(document.text))
+        yield from _members(document, _PAIR, 0, unquote_value, _make_quoter(document.text))
 
 
-def unquoted(text: str) -> str:
+def unquote_value(text: str) -> str:
     """A value of a connection string without its quotes."""
     end = _ENDS.get(text[:1])
     return text[1:-1].replace(end * 2, end) if end and len(text) > 1 and text.endswith(end) else text
 
 
-def _quoting(text: str) -> Callable[[str, str], str]:
+def _make_quoter(text: str) -> Callable[[str, str], str]:
     """Writes a value with the quotes of the old one, or with those that this text requires."""
-    usual = "{" if _OF_ODBC.search(text) else '"'
+    usual = "{" if _ODBC_SIGNS.search(text) else '"'
 
     def write(old: str, new: str) -> str:
-        mark = old[:1] if unquoted(old) != old else "" if _SAFE.fullmatch(new) else usual
+        mark = old[:1] if unquote_value(old) != old else "" if _SAFE.fullmatch(new) else usual
         if not mark:
             return new
         return f"{mark}{new.replace(_ENDS[mark], 2 * _ENDS[mark])}{_ENDS[mark]}"
@@ -197,7 +197,7 @@ def _quoting(text: str) -> Callable[[str, str], str]:
     return write
 
 
-def _conninfo(document: Document) -> Iterator[Found]:
+def _conninfo(document: Document) -> Iterator[FoundValue]:
     if "=" not in document.text:
         return
 
@@ -215,25 +215,25 @@ def _conninfo(document: Document) -> Iterator[Found]:
         yield from founds
 
 
-def _listed(document: Document) -> Iterator[Found]:
+def _read_comma_list(document: Document) -> Iterator[FoundValue]:
     text = document.text
     if "," in text and "=" in text:
         if "=" not in (first := text.partition(",")[0]):
             yield _member(document, "host", (0, len(first)), str, str, False)
         for found in _LISTED.finditer(text):
-            yield _member(document, found["name"], found.span("value"), str, _without(",", "a list"))
+            yield _member(document, found["name"], found.span("value"), str, _make_checked_writer(",", "a list"))
 
 
-def _query(document: Document) -> Iterator[Found]:
+def _query(document: Document) -> Iterator[FoundValue]:
     if re.fullmatch(r"\??[^=&\s]+=[^&\s]*(?:&[^=&\s]+=[^&\s]*)+", document.text):
         for found in _PARAMETER.finditer(document.text):
-            yield _member(document, unquote(found[1].lstrip("?")), found.span(2), _of_form, _encoded)
+            yield _member(document, unquote(found[1].lstrip("?")), found.span(2), _decode_form_value, _percent_encode)
 
 
 # --- logins ----------------------------------------------------------------------------------------
 
 
-def _oracle(document: Document) -> Iterator[Found]:
+def _oracle(document: Document) -> Iterator[FoundValue]:
     found = _ORACLE.fullmatch(document.text)
     if found is not None:
 
@@ -241,60 +241,60 @@ def _oracle(document: Document) -> Iterator[Found]:
             return (
                 new
                 if re.fullmatch(r"[A-Za-z0-9_$#]+", new)
-                else '"' + _without('"', "an Oracle connection string")(new) + '"'
+                else '"' + _make_checked_writer('"', "an Oracle connection string")(new) + '"'
             )
 
         yield _member(document, "user", found.span("user"), str, str, False)
-        yield _member(document, "password", found.span("password"), unquoted, write, True)
+        yield _member(document, "password", found.span("password"), unquote_value, write, True)
 
 
-def _header(document: Document) -> Iterator[Found]:
+def _header(document: Document) -> Iterator[FoundValue]:
     found = _HEADER.fullmatch(document.text)
     if found is None:
         return
     kind, span = found["kind"].lower(), found.span("value")
-    login = of_base64(found["value"]) if kind == "basic" else None
+    login = decode_base64_text(found["value"]) if kind == "basic" else None
     if login is None or ":" not in login:
-        yield _member(document, kind, span, str, _without(" ", "a header"), True)
+        yield _member(document, kind, span, str, _make_checked_writer(" ", "a header"), True)
         return
     user, _, password = login.partition(":")
-    write = as_base64(str.encode)
+    write = make_base64_writer(str.encode)
     place = document.place(*span, lambda new: write(f"{user}:{new}"))
-    yield Found("password", password, places=(place,), secret=True)
+    yield FoundValue("password", password, places=(place,), secret=True)
 
 
-def _raw(document: Document, pattern: re.Pattern[str]) -> Iterator[Found]:
+def _raw(document: Document, pattern: re.Pattern[str]) -> Iterator[FoundValue]:
     found = pattern.fullmatch(document.text)
     if found is not None:
         yield _member(document, "user", found.span("user"), str, str, False)
         yield _member(document, "password", found.span("password"), str, str, True)
 
 
-def _without(mark: str, kind: str) -> Callable[[str], str]:
+def _make_checked_writer(mark: str, kind: str) -> Callable[[str], str]:
     def write(new: str) -> str:
         if mark in new:
-            raise cannot_hold(kind, f"that contains {mark!r}")
+            raise make_unwritable_error(kind, f"that contains {mark!r}")
         return new
 
     return write
 
 
-def _go(document: Document) -> Iterator[Found]:
+def _go(document: Document) -> Iterator[FoundValue]:
     text = document.text
     yield from _raw(document, _GO)
     if _GO.fullmatch(text) and (query := text.find("?", text.rfind(")/"))) >= 0:
         for found in _PARAMETER.finditer(text, query + 1):
-            yield _member(document, unquote(found[1]), found.span(2), _of_form, _encoded)
+            yield _member(document, unquote(found[1]), found.span(2), _decode_form_value, _percent_encode)
 
 
-def _address(document: Document) -> Iterator[Found]:
+def _address(document: Document) -> Iterator[FoundValue]:
     return _raw(document, _ADDRESS)
 
 
-def _login(document: Document) -> Iterator[Found]:
+def _login(document: Document) -> Iterator[FoundValue]:
     return _raw(document, _LOGIN)
 
 
 # The forms in the order in which a text is tried; a text of the latter ones may be a password.
-CERTAIN: Final = (_url, _go, _oracle, _pairs, _conninfo, _listed, _query, _header)
-LIKELY: Final = (_address, _login)
+CERTAIN_PARSERS: Final = (_url, _go, _oracle, _pairs, _conninfo, _read_comma_list, _query, _header)
+LIKELY_PARSERS: Final = (_address, _login)

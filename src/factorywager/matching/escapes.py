@@ -14,10 +14,10 @@ from urllib.parse import quote
 _NAMED: Final = {"\b": "b", "\t": "t", "\n": "n", "\f": "f", "\r": "r"}  # RFC 8259, 7
 _ENTITIES: Final = {"<": "&lt;", ">": "&gt;", "&": "&amp;", '"': "&quot;", "'": "&apos;"}
 
-ENCODERS: Final = 51  # the number of ways that `escapes` returns
+ENCODER_COUNT: Final = 51  # the number of ways that `list_escapes` returns
 
 
-def characters(value: bytes) -> list[bytes]:
+def split_characters(value: bytes) -> list[bytes]:
     """The characters of a value; its bytes, if it is no text, or is cut off within a character."""
     try:
         return [character.encode() for character in value.decode()]
@@ -25,13 +25,13 @@ def characters(value: bytes) -> list[bytes]:
         return [bytes((byte,)) for byte in value]
 
 
-def spellings(units: Sequence[bytes]) -> list[tuple[bytes, ...]]:
+def list_spellings(units: Sequence[bytes]) -> list[tuple[bytes, ...]]:
     """Some characters, as written by each encoder that escapes all but letters and digits."""
-    ways = [[unit] * ENCODERS if unit.isalnum() else escapes(unit) for unit in units]
+    ways = [[unit] * ENCODER_COUNT if unit.isalnum() else list_escapes(unit) for unit in units]
     return list(zip(*ways, strict=True))
 
 
-def escapes(unit: bytes) -> list[bytes]:
+def list_escapes(unit: bytes) -> list[bytes]:
     """A character, as each encoder writes it if it escapes it; at one index always the same encoder's.
 
     Args:
@@ -57,12 +57,12 @@ def escapes(unit: bytes) -> list[bytes]:
         b"".join(bytes((0x83, byte ^ 0x20)) if 0x83 <= byte <= 0xA2 else bytes((byte,)) for byte in unit),
     ]
     with suppress(UnicodeDecodeError):
-        everything += _of_text(unit.decode())
+        everything += _list_text_escapes(unit.decode())
     written = [*of_bytes, *(form.encode() for form in everything)]
-    return written + [unit] * (ENCODERS - len(written))
+    return written + [unit] * (ENCODER_COUNT - len(written))
 
 
-def _of_text(character: str) -> list[str]:
+def _list_text_escapes(character: str) -> list[str]:
     number = ord(character)
     wide = character.encode("utf-16-be").hex()
     halves = [wide[at : at + 4] for at in range(0, len(wide), 4)]

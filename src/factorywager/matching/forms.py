@@ -14,7 +14,7 @@ from contextlib import suppress
 from enum import IntEnum, auto
 from typing import Final, NamedTuple
 
-_SHORTEST: Final = 6  # bytes; a shorter text occurs by chance
+_MIN_LENGTH: Final = 6  # bytes; a shorter text occurs by chance
 _URL_SAFE: Final = bytes.maketrans(b"+/", b"-_")
 
 # The separators between two bytes in hexadecimal digits, and the kind of form that they make.
@@ -42,12 +42,12 @@ _BETWEEN_NUMBERS: Final = (b",", b", ", b" ")
 # The content of PEM between its marks, and the first bytes of private keys (RFC 5958, RFC 8017; PROTOCOL.key).
 _CONTENT: Final = re.compile(rb"[A-Za-z0-9+/]{16,}+(?:\s+[A-Za-z0-9+/]+)*={0,2}")
 _BEGINS_KEY: Final = (b"\x30", b"openssh-key-v1\0")
-_SHORTEST_LINE: Final = 40  # bytes
+_MIN_LINE_LENGTH: Final = 40  # bytes
 
 LINE: Final = "line"  # the kind of a single line of a key
 
 
-class Manner(IntEnum):
+class MatchMode(IntEnum):
     """The way to compare a form with text."""
 
     EXACT = auto()
@@ -60,46 +60,46 @@ class Manner(IntEnum):
     OCTAL = auto()  # octal ones behind backslashes
 
 
-class Form(NamedTuple):
+class EncodedForm(NamedTuple):
     """One form of a value.
 
     Attributes:
         kind: ``plain``, ``percent``, ``hex``, ``decimal``, ``base64``, ``base64url``, ``utf-16``, ``latin-1``, ``css``,
             ``html``, ``json``, ``shell``, ``binary`` and ``line``.
-        text: the bytes to compare: those of the form; for `Manner.TEXT`, `WIDE`, `DIGITS`, `NUMBERS` and `OCTAL`,
+        text: the bytes to compare: those of the form; for `MatchMode.TEXT`, `WIDE`, `DIGITS`, `NUMBERS` and `OCTAL`,
             those of the value.
-        separator: for `Manner.DIGITS`, `NUMBERS` and `OCTAL`, the text between them.
+        separator: for `MatchMode.DIGITS`, `NUMBERS` and `OCTAL`, the text between them.
     """
 
     kind: str
     text: bytes
-    manner: Manner
+    manner: MatchMode
     separator: bytes = b""
 
 
-def forms(value: bytes) -> Iterator[Form]:
+def iter_forms(value: bytes) -> Iterator[EncodedForm]:
     """Every form of ``value``, no two of them equal; none if it is nothing but white space."""
     value = value.strip()
     if not value:
         return
     lines = value.replace(b"\r\n", b"\n")
-    yield Form("plain", lines, Manner.TEXT)
+    yield EncodedForm("plain", lines, MatchMode.TEXT)
     if _CONTENT.fullmatch(lines):
-        yield from _of_a_key(lines)
+        yield from _list_key_forms(lines)
     if value.isascii():
-        yield Form("utf-16", lines, Manner.WIDE)
+        yield EncodedForm("utf-16", lines, MatchMode.WIDE)
     else:
-        yield from _wide(value)
-        yield from _latin(value)
+        yield from _list_utf16_forms(value)
+        yield from _list_cp1252_forms(value)
     for separator, kind in _SEPARATED:
-        yield Form(kind, value, Manner.DIGITS, separator)
+        yield EncodedForm(kind, value, MatchMode.DIGITS, separator)
     for separator in _BETWEEN_NUMBERS:
-        yield Form("decimal", value, Manner.NUMBERS, separator)
+        yield EncodedForm("decimal", value, MatchMode.NUMBERS, separator)
     yield from _base64(value)
-    yield from _escaped_throughout(value)
+    yield from _list_numeric_forms(value)
 
 
-def _of_a_key(content: bytes) -> Iterator[Form]:
+def _list_key_forms(content: bytes) -> Iterator[EncodedForm]:
     """The forms of a private key, given the content of its PEM: in one line, in a different structure, and in part.
 
     PKCS #1 and PKCS #8 have the middle half in common, and no public key has it.
@@ -111,72 +111,72 @@ def _of_a_key(content: bytes) -> Iterator[Form]:
     if not key.startswith(_BEGINS_KEY):
         return
     middle = key[len(key) // 4 : -len(key) // 4]
-    yield Form("binary", middle, Manner.EXACT)
-    for core in _cores(middle):
-        yield Form("plain", core, Manner.WRAPPED)
+    yield EncodedForm("binary", middle, MatchMode.EXACT)
+    for core in _list_base64_cores(middle):
+        yield EncodedForm("plain", core, MatchMode.WRAPPED)
     for line in content.split():
-        if len(line) >= _SHORTEST_LINE and line != content:
-            yield Form(LINE, line, Manner.EXACT)
+        if len(line) >= _MIN_LINE_LENGTH and line != content:
+            yield EncodedForm(LINE, line, MatchMode.EXACT)
 
 
-def _escaped_throughout(value: bytes) -> Iterator[Form]:
+def _list_numeric_forms(value: bytes) -> Iterator[EncodedForm]:
     """Forms in which each character is a number, letters and digits too."""
     for separator, kind in _ESCAPED:
-        yield Form(kind, value, Manner.DIGITS, separator)
-    yield Form("html", value, Manner.NUMBERS, b";&#")
-    yield Form("decimal", value, Manner.NUMBERS, b"\\")  # Lua
-    yield Form("shell", value, Manner.OCTAL, b"\\")
+        yield EncodedForm(kind, value, MatchMode.DIGITS, separator)
+    yield EncodedForm("html", value, MatchMode.NUMBERS, b";&#")
+    yield EncodedForm("decimal", value, MatchMode.NUMBERS, b"\\")  # Lua
+    yield EncodedForm("shell", value, MatchMode.OCTAL, b"\\")
     try:
         wide = value.decode().encode("utf-16-le")
     except UnicodeDecodeError:
         return
     for separator in _IN_UTF_16:
         # without the last NUL, so that both byte orders have it
-        yield Form("hex", wide[:-1] if value.isascii() else wide, Manner.DIGITS, separator)
+        yield EncodedForm("hex", wide[:-1] if value.isascii() else wide, MatchMode.DIGITS, separator)
 
 
-def _wide(value: bytes) -> Iterator[Form]:
+def _list_utf16_forms(value: bytes) -> Iterator[EncodedForm]:
     try:
         text = value.decode()
     except UnicodeDecodeError:
         return
     for written in {text, text.replace("\r\n", "\n").replace("\n", "\r\n")}:
         for codec in ("utf-16-le", "utf-16-be"):
-            yield Form("utf-16", written.encode(codec), Manner.EXACT)
+            yield EncodedForm("utf-16", written.encode(codec), MatchMode.EXACT)
 
 
-def _latin(value: bytes) -> Iterator[Form]:
+def _list_cp1252_forms(value: bytes) -> Iterator[EncodedForm]:
     """The form in the character set of western Windows, a superset of Latin-1, as in old settings and tables."""
     with suppress(UnicodeError):
         text = value.decode().encode("cp1252")
-        if len(text) >= _SHORTEST:
-            yield Form("latin-1", text, Manner.EXACT)
+        if len(text) >= _MIN_LENGTH:
+            yield EncodedForm("latin-1", text, MatchMode.EXACT)
 
 
-def _base64(value: bytes) -> Iterator[Form]:
+def _base64(value: bytes) -> Iterator[EncodedForm]:
     """The value encoded once, twice, within a JSON document, and as UTF-16, as PowerShell takes its commands."""
-    cores = list(_cores(value))
+    cores = list(_list_base64_cores(value))
     for core in cores:
-        yield Form("base64", core, Manner.WRAPPED)
+        yield EncodedForm("base64", core, MatchMode.WRAPPED)
         url_safe = core.translate(_URL_SAFE)
         if url_safe != core:
-            yield Form("base64url", url_safe, Manner.WRAPPED)
+            yield EncodedForm("base64url", url_safe, MatchMode.WRAPPED)
     for core in cores:
-        for outer in _cores(core):
-            yield Form("base64", outer, Manner.ENCODED)
+        for outer in _list_base64_cores(core):
+            yield EncodedForm("base64", outer, MatchMode.ENCODED)
     try:
         text = value.decode()
     except UnicodeDecodeError:
         return
     in_json = {json.dumps(text, ensure_ascii=ascii_only)[1:-1].encode() for ascii_only in (True, False)}
     for escaped in sorted(in_json - {value}):
-        for core in _cores(escaped):
-            yield Form("base64", core, Manner.ENCODED)
-    for core in _cores(text.encode("utf-16-le")):
-        yield Form("base64", core, Manner.ENCODED)
+        for core in _list_base64_cores(escaped):
+            yield EncodedForm("base64", core, MatchMode.ENCODED)
+    for core in _list_base64_cores(text.encode("utf-16-le")):
+        yield EncodedForm("base64", core, MatchMode.ENCODED)
 
 
-def _cores(value: bytes) -> Iterator[bytes]:
+def _list_base64_cores(value: bytes) -> Iterator[bytes]:
     """The characters that depend on ``value`` only, after 0, 1 or 2 other bytes of the same group of three."""
     for before in range(3):
         text = b64encode(bytes(before) + value + bytes(2))

@@ -9,15 +9,17 @@ from typing import Final, NamedTuple
 
 from ..detection.common_words import is_ordinary
 from ..detection.tokens import TOKENS
-from .anchors import Anchor, Piece, anchors
-from .comparison import BASES, matcher
-from .escapes import characters, spellings
-from .forms import LINE, Form, Manner, forms
-from .parts import parts
+from .anchors import Anchor, SearchPattern, iter_anchors
+from .comparison import BASES, make_matcher
+from .escapes import list_spellings, split_characters
+from .forms import LINE, EncodedForm, MatchMode, iter_forms
+from .parts import find_secret_parts
 
-SHORTEST: Final = 4  # bytes; a shorter value stands in any text by chance, and is not hidden
-HEAD: Final = SHORTEST  # bytes by which the beginning of a value is recognized
-_SHORTEST_ANYWHERE: Final = 8  # bytes; a shorter value is hidden as a whole word only, or `dev1` would hide half a log
+MIN_MASKED_LENGTH: Final = 4  # bytes; a shorter value stands in any text by chance, and is not hidden
+HEAD: Final = MIN_MASKED_LENGTH  # bytes by which the beginning of a value is recognized
+_MIN_SUBSTRING_LENGTH: Final = (
+    8  # bytes; a shorter value is hidden as a whole word only, or `dev1` would hide half a log
+)
 
 _PER_ESCAPE: Final = 16  # bytes of an escaped character at most, unless its backslashes were doubled five times
 _PER_LINE: Final = 8  # bytes between two lines of an encoding: `\\\\n`, quotes, indentation
@@ -31,7 +33,7 @@ _TWO_HALVES: Final = re.compile(rb"(?=[A-Za-z]*[0-9])[A-Za-z0-9]{8,15}")  # no w
 _PEM_MARK: Final = re.compile(rb"-----(?:BEGIN|END) [A-Z0-9 ]+-----")
 
 
-class Hidden(NamedTuple):
+class MaskedForm(NamedTuple):
     """One form of one value, hidden wherever it occurs.
 
     Attributes:
@@ -48,21 +50,21 @@ class Hidden(NamedTuple):
     name: str
     public: int = 0
     is_word: bool = False
-    manner: Manner = Manner.EXACT
+    manner: MatchMode = MatchMode.EXACT
     separator: bytes = b""
     codec: str = ""
 
     def anchors(self) -> Iterator[Anchor]:
         """Pieces that the engine looks for: wherever the form occurs, so does one of them."""
-        if self.manner is Manner.EXACT:
-            yield Anchor(Piece(self.text), len(self.text))
+        if self.manner is MatchMode.EXACT:
+            yield Anchor(SearchPattern(self.text), len(self.text))
             return
-        for each in anchors(Form("", self.text, self.manner, self.separator)):
+        for each in iter_anchors(EncodedForm("", self.text, self.manner, self.separator)):
             text = each.piece.text
-            if self.manner is Manner.TEXT and _TWO_HALVES.fullmatch(text) and not each.piece.written:
+            if self.manner is MatchMode.TEXT and _TWO_HALVES.fullmatch(text) and not each.piece.written:
                 half = len(text) // 2  # a broken line, or a colour, leaves one of them whole
-                yield Anchor(Piece(text[:half]), each.until - len(text) + half)
-                yield Anchor(Piece(text[half:]), each.until)
+                yield Anchor(SearchPattern(text[:half]), each.until - len(text) + half)
+                yield Anchor(SearchPattern(text[half:]), each.until)
             else:
                 yield each
 
@@ -70,14 +72,14 @@ class Hidden(NamedTuple):
         """The first `HEAD` bytes of the form, in each way in which they are written."""
         text, separator = self.text, self.separator
         match self.manner:
-            case Manner.DIGITS:
+            case MatchMode.DIGITS:
                 digits = text[:HEAD].hex("?")
                 return {each.encode().replace(b"?", separator)[:HEAD] for each in (digits, digits.upper())}
-            case Manner.NUMBERS:
+            case MatchMode.NUMBERS:
                 return {separator.join(b"%d" % byte for byte in text[:HEAD])[:HEAD]}
-            case Manner.OCTAL:
+            case MatchMode.OCTAL:
                 return {separator.join(b"%03o" % byte for byte in text[:HEAD])[:HEAD]}
-            case Manner.TEXT if not text[:HEAD].isalnum():
+            case MatchMode.TEXT if not text[:HEAD].isalnum():
                 return _heads_of_text(text)
         return {text[:HEAD]}
 
@@ -86,36 +88,36 @@ class Hidden(NamedTuple):
         """The largest number of bytes that the form takes in the data."""
         size = len(self.text)
         match self.manner:
-            case Manner.EXACT:
+            case MatchMode.EXACT:
                 return size
-            case Manner.TEXT:
+            case MatchMode.TEXT:
                 return size + _PER_ESCAPE * (size - sum(map(len, re.findall(rb"[A-Za-z0-9]+", self.text))))
-            case Manner.DIGITS | Manner.NUMBERS | Manner.OCTAL:
-                return size * (len(self.separator) + (2 if self.manner is Manner.DIGITS else 3))
+            case MatchMode.DIGITS | MatchMode.NUMBERS | MatchMode.OCTAL:
+                return size * (len(self.separator) + (2 if self.manner is MatchMode.DIGITS else 3))
         return size + _PER_LINE * (1 + size // 60)
 
-    def begun(self, data: bytes, at: int) -> int | None:
+    def match_partial(self, data: bytes, at: int) -> int | None:
         """The number of secret bytes from a position to the end of the data, if the form may begin there."""
         size = len(data) - at
-        if self.manner is Manner.EXACT:
+        if self.manner is MatchMode.EXACT:
             is_begun = size < len(self.text) + self.is_word and self.text.startswith(data[at:])
             return size - self.public if is_begun else None
-        compared = matcher(self.text, self.manner)
-        if compared.behind(data, at, 0) is not None or compared.begun is None:
+        compared = make_matcher(self.text, self.manner)
+        if compared.match_forward(data, at, 0) is not None or compared.partial_length is None:
             return None
-        return size if self.manner in BASES else compared.begun - self.public
+        return size if self.manner in BASES else compared.partial_length - self.public
 
 
-def hidden(values: Mapping[str, bytes]) -> list[Hidden]:
+def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     """The forms that are hidden for these values; a form that two names have in common belongs to the first one.
 
-    A value of fewer than `SHORTEST` bytes has none.  The secrets within a value are hidden by themselves, too: programs
-    print them among their settings.
+    A value of fewer than `MIN_MASKED_LENGTH` bytes has none.  The secrets within a value are hidden by themselves, too:
+    programs print them among their settings.
     """
-    found: dict[tuple[bytes, Manner, bytes], Hidden] = {}
+    found: dict[tuple[bytes, MatchMode, bytes], MaskedForm] = {}
     within = [(name, part) for name, value in values.items() for part in _parts(name, value)]
     for name, value in (*values.items(), *within):
-        if len(value.strip()) >= SHORTEST:
+        if len(value.strip()) >= MIN_MASKED_LENGTH:
             for each in _forms(name, value):
                 found.setdefault((each.text, each.manner, each.separator), each)
     return list(found.values())
@@ -123,54 +125,54 @@ def hidden(values: Mapping[str, bytes]) -> list[Hidden]:
 
 def _parts(name: str, value: bytes) -> Iterator[bytes]:
     """The secrets within a value, but for ordinary words, which would hide half a log."""
-    for part in parts(value.decode("utf-8", "surrogateescape")):
+    for part in find_secret_parts(value.decode("utf-8", "surrogateescape")):
         if not is_ordinary(part.text, [name]):
             yield part.text.encode("utf-8", "replace")
 
 
-def _forms(name: str, value: bytes) -> Iterator[Hidden]:
-    for kind, text, manner, separator in forms(value):
+def _forms(name: str, value: bytes) -> Iterator[MaskedForm]:
+    for kind, text, manner, separator in iter_forms(value):
         if kind == LINE:
             continue  # see below
         if kind == "utf-16":
             yield from _list_utf_16_forms(name, value)
-        elif manner is not Manner.TEXT:
-            if len(text) >= (_SHORTEST_ANYWHERE if manner not in BASES else SHORTEST):
-                yield Hidden(text, name, 0, False, manner, separator)
-        elif len(text) >= _SHORTEST_ANYWHERE:
+        elif manner is not MatchMode.TEXT:
+            if len(text) >= (_MIN_SUBSTRING_LENGTH if manner not in BASES else MIN_MASKED_LENGTH):
+                yield MaskedForm(text, name, 0, False, manner, separator)
+        elif len(text) >= _MIN_SUBSTRING_LENGTH:
             yield _text(name, text)
             for line in text.splitlines():
-                if len(line.strip()) >= _SHORTEST_ANYWHERE and line != text and not _PEM_MARK.fullmatch(line):
+                if len(line.strip()) >= _MIN_SUBSTRING_LENGTH and line != text and not _PEM_MARK.fullmatch(line):
                     yield _text(name, line.strip())
         else:
-            yield Hidden(text, name, is_word=True)
-            for written in _written(text):
-                if len(written) >= _SHORTEST_ANYWHERE:
-                    yield Hidden(written, name)
+            yield MaskedForm(text, name, is_word=True)
+            for written in _list_escaped(text):
+                if len(written) >= _MIN_SUBSTRING_LENGTH:
+                    yield MaskedForm(written, name)
 
 
-def _list_utf_16_forms(name: str, value: bytes) -> Iterator[Hidden]:
+def _list_utf_16_forms(name: str, value: bytes) -> Iterator[MaskedForm]:
     """Also with the newlines of Windows, which PowerShell writes whatever the value has."""
     text = value.strip().decode()
     plain = text.replace("\r\n", "\n")
     for written in dict.fromkeys((text, plain, plain.replace("\n", "\r\n"))):
         for codec in ("utf-16-le", "utf-16-be"):
-            yield Hidden(written.encode(codec), name, codec=codec)
+            yield MaskedForm(written.encode(codec), name, codec=codec)
 
 
-def _text(name: str, text: bytes) -> Hidden:
+def _text(name: str, text: bytes) -> MaskedForm:
     public = _PUBLIC.match(text)
-    return Hidden(text, name, public.end() if public else 0, manner=Manner.TEXT)
+    return MaskedForm(text, name, public.end() if public else 0, manner=MatchMode.TEXT)
 
 
-def _written(text: bytes) -> set[bytes]:
+def _list_escaped(text: bytes) -> set[bytes]:
     """A short text, as written by each encoder that escapes all but letters and digits."""
-    return {b"".join(spelling) for spelling in spellings(characters(text))}
+    return {b"".join(spelling) for spelling in list_spellings(split_characters(text))}
 
 
 def _heads_of_text(text: bytes) -> set[bytes]:
-    first = characters(text[: 4 * HEAD])[:HEAD]
+    first = split_characters(text[: 4 * HEAD])[:HEAD]
     found = {text[:HEAD]}
-    for spelling in spellings(first):
+    for spelling in list_spellings(first):
         found |= {b"".join(each)[:HEAD] for each in product(*map(set, zip(first, spelling, strict=True)))}
     return found

@@ -6,13 +6,15 @@ The result depends on the bytes only, never on how they are cut or on time:
    of the one that begins first, the longest of those.
 2. Bytes that may still become an occurrence are held back, from the first position where the rest of the data is the
    beginning of a form.  An occurrence after that position waits too, because a longer one may contain it.
-3. When the writer pauses, held bytes that reveal nothing are written: a beginning with fewer than `SHORTEST` bytes of
+3. When the writer pauses, held bytes that reveal nothing are written: a beginning with fewer than `MIN_MASKED_LENGTH`
+  bytes of
    the secret, beyond its public part.  It is still remembered: if the rest of the value comes, the rest is hidden.  A
    longer beginning waits for the next byte: 32 bits of a secret do not occur by chance.
-4. At the end of the stream a beginning of at least `SHORTEST` secret bytes is hidden.
+4. At the end of the stream a beginning of at least `MIN_MASKED_LENGTH` secret bytes is hidden.
 5. A value is also found where color codes interrupt it.  The codes follow the mask, so the colors after it stay.
 
-A `Finder` finds pieces of the forms: the engine of `scan`, which finds thousands in one pass, or else `Plain`.
+A `PatternFinder` finds pieces of the forms: the engine of `scan`, which finds thousands in one pass, or else
+`PurePythonFinder`.
 """
 
 from __future__ import annotations
@@ -24,15 +26,15 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate
 from typing import Final, NamedTuple, Protocol, TypeAlias
 
-from .anchors import Anchor, Piece
-from .comparison import whole
-from .hidden import HEAD, SHORTEST, Hidden
+from .anchors import Anchor, SearchPattern
+from .comparison import match_form
+from .hidden import HEAD, MIN_MASKED_LENGTH, MaskedForm
 
 _GRAM: Final = 5  # bytes
 _STEP: Final = 8  # bytes between two places that are looked at
 
 
-class Finder(Protocol):
+class PatternFinder(Protocol):
     """Finds the pieces it was made for.
 
     .. versionadded:: 1.4
@@ -44,10 +46,10 @@ class Finder(Protocol):
 
 
 _Text: TypeAlias = tuple[int, bytes, bool]  # the index of a piece, its text, and whether it ignores case
-MakeFinder: TypeAlias = Callable[[Sequence[Piece]], Finder]
+MakeFinder: TypeAlias = Callable[[Sequence[SearchPattern]], PatternFinder]
 
 
-class Plain:
+class PurePythonFinder:
     """Looks up every eighth position among the long pieces, and searches for each short piece by itself.
 
     So the time hardly depends on the number of values: 50 MB/s for any (x86-64, CPython 3.11).
@@ -55,7 +57,7 @@ class Plain:
 
     __slots__ = ("_expressions", "_grams", "_long", "_short")
 
-    def __init__(self, pieces: Sequence[Piece]) -> None:
+    def __init__(self, pieces: Sequence[SearchPattern]) -> None:
         self._long: list[_Text] = []
         self._short: list[_Text] = []
         self._expressions = []
@@ -99,10 +101,10 @@ _NEAR: Final = 256  # bytes at the end of a piece in which heads are looked up o
 _WORD: Final = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
 
 
-Written: TypeAlias = bytes | memoryview
+OutputChunk: TypeAlias = bytes | memoryview
 
 
-def bracketed(name: str) -> bytes:
+def format_mask(name: str) -> bytes:
     """The usual mask: ``[masked:API_TOKEN]``."""
     return f"[masked:{name}]".encode()
 
@@ -115,7 +117,7 @@ _STYLE: Final = re.compile(rb"\x1b(?:%b|\]8;;(?:\x07|\x1b\\))" % _COLOR)
 _CUT_OFF: Final = rb"\x1b(?:\[[0-9;:]{0,64}|\(|\](?:8(?:;[^\x07\x1b]{0,2048}\x1b?)?)?)?\Z"
 _ESCAPES: Final = re.compile(b"(%b|%b)" % (_INVISIBLE, _CUT_OFF))
 _IS_COMPLETE: Final = re.compile(_INVISIBLE)
-_MOST_ESCAPED: Final = 1 << 16  # bytes of escapes within one value, which bounds what a stream holds back
+_MAX_ESCAPE_BYTES: Final = 1 << 16  # bytes of escapes within one value, which bounds what a stream holds back
 
 
 class _Visible:
@@ -161,7 +163,7 @@ class _Span(NamedTuple):
         return -self.minus_end
 
 
-def _add(same: list[Hidden], each: Hidden) -> None:
+def _add(same: list[MaskedForm], each: MaskedForm) -> None:
     """Keep of the forms that begin with the same one to three bytes those that show most: one word, and one other.
 
     Each piece of a stream ends with such a beginning, and a thousand forms may have it.
@@ -173,7 +175,7 @@ def _add(same: list[Hidden], each: Hidden) -> None:
         same[:] = [*(known for known in same if known is not other), each]
 
 
-def _is_apart(data: bytes, before: bytes, begin: int, end: int, *, ended: bool) -> bool:
+def _is_whole_word(data: bytes, before: bytes, begin: int, end: int, *, ended: bool) -> bool:
     after = data[end : end + 1]
     return _begins_word(data, before, begin) and (after[0] not in _WORD if after else ended)
 
@@ -189,7 +191,7 @@ class Masker:
 
     Args:
         forms: the forms to hide.
-        finder: makes a `Finder` of their pieces.
+        finder: makes a `PatternFinder` of their pieces.
         mask: returns the mask of a value, by its name.
         keeps_utf_16: whether the mask of a value in UTF-16 is in UTF-16 too, so that the stream stays readable.
 
@@ -201,17 +203,17 @@ class Masker:
 
     def __init__(
         self,
-        forms: Sequence[Hidden],
+        forms: Sequence[MaskedForm],
         finder: MakeFinder,
-        mask: Callable[[str], bytes] = bracketed,
+        mask: Callable[[str], bytes] = format_mask,
         *,
         keeps_utf_16: bool = False,
     ) -> None:
         self._keeps_utf_16 = keeps_utf_16
         self.hidden: Counter[str] = Counter()
         self._mask = mask
-        by_piece: dict[Piece, list[tuple[Hidden, Anchor]]] = {}
-        self._by_head: dict[bytes, list[Hidden]] = {}
+        by_piece: dict[SearchPattern, list[tuple[MaskedForm, Anchor]]] = {}
+        self._by_head: dict[bytes, list[MaskedForm]] = {}
         self._longest = 0
         far: dict[bytes, None] = {}
         for form in forms:
@@ -227,7 +229,7 @@ class Masker:
                     _add(self._by_head.setdefault(head[:size], []), form)
         self._anchors = list(by_piece.values())
         self._find = finder(list(by_piece))
-        self._find_far = finder([Piece(head) for head in far])
+        self._find_far = finder([SearchPattern(head) for head in far])
         self._before = b""  # the byte before `_held`
         self._visible_before = b""  # the same without escape sequences
         self._held = b""  # from the first byte that may still be part of an occurrence
@@ -239,7 +241,7 @@ class Masker:
         """Whether bytes wait for the next ones."""
         return self._written < len(self._held)
 
-    def feed(self, chunk: bytes) -> list[Written]:
+    def feed(self, chunk: bytes) -> list[OutputChunk]:
         """Take in the next bytes, and return everything that can be written now."""
         data = self._held + chunk if self._held else chunk
         visible = self._find_visible(data)
@@ -255,34 +257,34 @@ class Masker:
         self._masked = max(0, self._masked - upto)
         return written
 
-    def pause(self) -> list[Written]:
+    def pause(self) -> list[OutputChunk]:
         """Return everything that can be written although more may come (rule 3)."""
         data = self._held
         visible = self._find_visible(data)
-        upto = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= SHORTEST), len(data))
+        upto = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= MIN_MASKED_LENGTH), len(data))
         return self._write(data, self._spans(data, visible), upto)
 
-    def end(self) -> list[Written]:
+    def end(self) -> list[OutputChunk]:
         """Return the rest: nothing more comes."""
         data = self._held
         visible = self._find_visible(data)
         spans = self._spans(data, visible, ended=True)
         begun = self._beginnings(data, visible)
-        spans += [_Span(at, -len(data), name) for at, secret, name in begun if secret >= SHORTEST]
+        spans += [_Span(at, -len(data), name) for at, secret, name in begun if secret >= MIN_MASKED_LENGTH]
         written = self._write(data, sorted(spans), len(data))
         self._held, self._written, self._masked = b"", 0, 0
         return written
 
-    def whole(self, text: bytes) -> bytes:
+    def mask_text(self, text: bytes) -> bytes:
         """Mask a text by itself, instead of a stream: its end is no beginning of a value."""
         self._before, self._visible_before, self._held, self._written, self._masked = b"", b"", b"", 0, 0
         written = b"".join(self._write(text, self._spans(text, self._find_visible(text), ended=True), len(text)))
         self._written = self._masked = 0
         return written
 
-    def _write(self, data: bytes, spans: Sequence[_Span], upto: int) -> list[Written]:
+    def _write(self, data: bytes, spans: Sequence[_Span], upto: int) -> list[OutputChunk]:
         """Bytes and masks up to a position, from where the last call has stopped."""
-        out: list[Written] = []
+        out: list[OutputChunk] = []
         view = memoryview(data)  # a copy of a megabyte takes a quarter as long as searching it
         at, masked = self._written, self._masked
         for span in spans:
@@ -323,10 +325,10 @@ class Masker:
         with memoryview(data) as view:
             for number, end in self._find(data):
                 for form, anchor in self._anchors[number]:
-                    place = whole(view, form.text, form.manner, anchor.until, end - anchor.behind)
+                    place = match_form(view, form.text, form.manner, anchor.until, end - anchor.behind)
                     if place is None:
                         continue
-                    if form.is_word and not _is_apart(data, before, place.begin, place.end, ended=ended):
+                    if form.is_word and not _is_whole_word(data, before, place.begin, place.end, ended=ended):
                         continue
                     codec = form.codec if self._keeps_utf_16 else ""
                     yield _Span(place.begin, -place.end, form.name, codec, b"\x1b" not in form.text)
@@ -340,7 +342,7 @@ class Masker:
         styled = [(visible.locate_byte(at), secret, name) for at, secret, name in found]
         if visible.cut_off < len(data):
             styled.append((visible.cut_off, 0, ""))
-        return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MOST_ESCAPED)])
+        return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MAX_ESCAPE_BYTES)])
 
     def _find_beginnings(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
         by_head, begin, near = self._by_head, max(0, len(data) - self._longest), max(0, len(data) - _NEAR)
@@ -352,7 +354,7 @@ class Masker:
             here: tuple[int, int, str] | None = None
             for form in self._by_head.get(data[at : at + HEAD], ()):
                 size = len(data) - at
-                secret = form.begun(data, at) if size >= HEAD else size - form.public
+                secret = form.match_partial(data, at) if size >= HEAD else size - form.public
                 if secret is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
                 if here is None or secret > here[1]:

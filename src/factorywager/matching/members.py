@@ -13,14 +13,14 @@ from functools import partial
 from html import escape, unescape
 from typing import Final, NamedTuple, TypeAlias
 
-from ..detection.names import named
+from ..detection.names import classify_name
 from ..errors import ArgumentValueError, CorruptError, UnavailableError
 from ..formats import json, manifests, registry
 from ..formats.document import Document
-from ..formats.found import Found, Slot, rewritten
-from ..formats.manifests import as_base64, of_base64
-from ..formats.names import shown_alone
-from ..formats.recognition import recognized
+from ..formats.found import FoundValue, Slot, rewrite_values
+from ..formats.manifests import decode_base64_text, make_base64_writer
+from ..formats.names import make_display_key
+from ..formats.recognition import detect_format
 from . import connections
 
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]{16,}+(?:\r?\n[A-Za-z0-9+/]+)*+={0,2}")
@@ -40,7 +40,7 @@ _ASSIGNMENT: Final = re.compile(
     r"|<(?P<element>[A-Za-z_][A-Za-z0-9_.:-]{0,80}+)>(?P<content>[^<>\n]{1,8192}+)</"
 )
 # An entry of `pass`: the password, then lines such as `login: bob` (passwordstore.org, "Data Organization").
-_OF_PASS: Final = re.compile(
+_PASS_ENTRY: Final = re.compile(
     r"(?P<password>[^\s:]{4,8192}|(?![A-Za-z][A-Za-z0-9_-]{0,60}:)\S{4,8192})[ \t]*\r?\n"
     r"(?:[ \t]*\r?\n|[A-Za-z][A-Za-z0-9_ .-]{0,60}:[^\r\n]*(?:\r?\n|\Z))+"
 )
@@ -51,16 +51,16 @@ _QUOTES: Final = (b"'", b'"')
 _PLAIN: Final = re.compile(rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}")  # never a number, a date or a word with a meaning
 _CONTROLS: Final = {"n": "\n", "r": "\r", "t": "\t"}
 
-Read: TypeAlias = Callable[[Document], list[Found]]
+MemberReader: TypeAlias = Callable[[Document], list[FoundValue]]
 
 _ORDER: Final = ("toml", "ini", "dotenv")  # of formats, for a text that several can read
 # A document of one line: an assignment, or a line of netrc, .npmrc or pgpass.
 _LINE: Final = re.compile(r"(?:export )?(?P<name>[A-Za-z_][A-Za-z0-9_.-]{0,80})(?:=|: +)|machine\s|//|(?:[^:\s]+:){4}")
-_OF_URL: Final = re.compile(rf"[\"']?{_URL}")
-_OF_JSON: Final = re.compile(r"""(?s)(?:export )?[A-Za-z_][A-Za-z0-9_]{0,80}=['"]?\{\s*\\?".*\}['"]?""")
+_URL_START: Final = re.compile(rf"[\"']?{_URL}")
+_JSON_ASSIGNMENT: Final = re.compile(r"""(?s)(?:export )?[A-Za-z_][A-Za-z0-9_]{0,80}=['"]?\{\s*\\?".*\}['"]?""")
 
 
-class Members(NamedTuple):
+class ValueMembers(NamedTuple):
     """The members of a text.
 
     Attributes:
@@ -69,26 +69,26 @@ class Members(NamedTuple):
         put: returns the text with a different value in the place of one of these.
     """
 
-    founds: list[Found]
+    founds: list[FoundValue]
     is_certain: bool
-    put: Callable[[Found, str], str]
+    put: Callable[[FoundValue, str], str]
 
 
-def members(text: str) -> Members | None:
+def parse_members(text: str) -> ValueMembers | None:
     """The values that a text is made of; ``None`` if it is one value."""
     body = text.rstrip()
     try:
         document = Document(body.encode(), "the value")
     except (CorruptError, UnicodeEncodeError):
         return None
-    for read, is_certain in _ways(document):
+    for read, is_certain in _list_readers(document):
         with suppress(CorruptError, ArgumentValueError, UnavailableError):
             if founds := read(document):
-                return Members(founds, is_certain, partial(_put, body, text[len(body) :], read))
+                return ValueMembers(founds, is_certain, partial(_put, body, text[len(body) :], read))
     return None
 
 
-def _put(text: str, tail: str, read: Read, found: Found, value: str) -> str:
+def _put(text: str, tail: str, read: MemberReader, found: FoundValue, value: str) -> str:
     """The text with a new value for one member, read again to prove that nothing else has changed.
 
     Raises:
@@ -96,20 +96,22 @@ def _put(text: str, tail: str, read: Read, found: Found, value: str) -> str:
     """
     raw = text.encode()
     expected = {**_values(read, raw), found.key: value}
-    alike = found._replace(places=tuple(place._replace(write=partial(_alike, raw, place)) for place in found.places))
+    alike = found._replace(
+        places=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in found.places)
+    )
     for way in (alike, found):
-        changed = rewritten(raw, [(way, value)])
+        changed = rewrite_values(raw, [(way, value)])
         with suppress(CorruptError):
             if _values(read, changed) == expected:
                 return changed.decode() + tail
-    raise ArgumentValueError(f"the new value cannot be written into the field {shown_alone(found.key)}")
+    raise ArgumentValueError(f"the new value cannot be written into the field {make_display_key(found.key)}")
 
 
-def _values(read: Read, raw: bytes) -> dict[str, str]:
+def _values(read: MemberReader, raw: bytes) -> dict[str, str]:
     return {found.key: found.value for found in read(Document(raw, "the value"))}
 
 
-def _alike(raw: bytes, place: Slot, value: str) -> bytes:
+def _quote_like_original(raw: bytes, place: Slot, value: str) -> bytes:
     """A value with the quotes of the one that is there, or with none, if it needs none anywhere."""
     before, written = raw[place.begin : place.end], place.write(value)
     plain = written[1:-1] if written[:1] in _QUOTES and written[:1] == written[-1:] else written
@@ -117,54 +119,54 @@ def _alike(raw: bytes, place: Slot, value: str) -> bytes:
     return mark + plain + mark if _PLAIN.fullmatch(plain) or (mark and plain.isalnum()) else written
 
 
-def _ways(document: Document) -> Iterator[tuple[Read, bool]]:
+def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
     """The ways to read a text, the most certain first, and whether each is."""
     text = document.text
     if text.lstrip()[:1] in ("{", "[", '"'):
-        yield _as("json"), True
+        yield _make_format_reader("json"), True
     if _BASE64.fullmatch(text):
-        yield _own(_encoded), _OBVIOUS.match(of_base64(text) or "") is not None
+        yield _make_numbering_reader(_read_base64), _OBVIOUS.match(decode_base64_text(text) or "") is not None
         return
     is_document = "\n" in text and not text.startswith(("-----BEGIN ", "<"))
     if is_document:
-        yield _as(_format(text)), True
+        yield _make_format_reader(_detect_format_name(text)), True
     if "-----BEGIN " in text or "Private-Lines: " in text:
-        yield _own(_keys), True
-    if _OF_JSON.fullmatch(text):
-        yield _as("dotenv"), True
-    is_short = len(text) <= connections.LONGEST
-    for form in connections.CERTAIN if is_short else ():
-        yield _own(form), True
+        yield _make_numbering_reader(_keys), True
+    if _JSON_ASSIGNMENT.fullmatch(text):
+        yield _make_format_reader("dotenv"), True
+    is_short = len(text) <= connections.MAX_LENGTH
+    for form in connections.CERTAIN_PARSERS if is_short else ():
+        yield _make_numbering_reader(form), True
     line = None if is_document else _LINE.match(text)
     if line is not None and (
-        line["name"] is None or named(line["name"], text[line.end() :]) or _OF_URL.match(text, line.end())
+        line["name"] is None or classify_name(line["name"], text[line.end() :]) or _URL_START.match(text, line.end())
     ):
-        yield _as(_format(text)), True
-    for form in connections.LIKELY if is_short else ():
-        yield _own(form), False
+        yield _make_format_reader(_detect_format_name(text)), True
+    for form in connections.LIKELY_PARSERS if is_short else ():
+        yield _make_numbering_reader(form), False
     if is_document:
-        yield _own(_entry_of_pass), True
-        yield _own(_two_lines), False
-    yield _own(_assigned), True
+        yield _make_numbering_reader(_read_pass_entry), True
+        yield _make_numbering_reader(_two_lines), False
+    yield _make_numbering_reader(_read_assignments), True
 
 
-def _as(name: str | None) -> Read:
+def _make_format_reader(name: str | None) -> MemberReader:
     """Reads a document of this format."""
 
-    def read(document: Document) -> list[Found]:
+    def read(document: Document) -> list[FoundValue]:
         if name is None:
             return []
         if name == "json":  # one text is JSON, too; and `_put` proves the places
-            return manifests.read(list(json.leaves(document)))
+            return manifests.read(list(json.read_leaves(document)))
         return registry.by_name(name).read(document.text.encode(), document.file, {})
 
     return read
 
 
-def _own(form: Callable[[Document], Iterator[Found]]) -> Read:
+def _make_numbering_reader(form: Callable[[Document], Iterator[FoundValue]]) -> MemberReader:
     """Reads a text by one of the forms here, under keys of their own."""
 
-    def read(document: Document) -> list[Found]:
+    def read(document: Document) -> list[FoundValue]:
         seen: Counter[str] = Counter()
         every = []
         for found in form(document):
@@ -176,11 +178,11 @@ def _own(form: Callable[[Document], Iterator[Found]]) -> Read:
     return read
 
 
-def _format(text: str) -> str | None:
+def _detect_format_name(text: str) -> str | None:
     """The format of a document; where it may have several, one that reads it."""
     raw = text.encode()
     try:
-        name = recognized(raw, "the value").name
+        name = detect_format(raw, "the value").name
     except CorruptError:
         return None
     except ArgumentValueError:
@@ -194,37 +196,37 @@ def _format(text: str) -> str | None:
     return name
 
 
-def _encoded(document: Document) -> Iterator[Found]:
+def _read_base64(document: Document) -> Iterator[FoundValue]:
     """The text that a text in base64 encodes, if it encodes one."""
-    value = of_base64(document.text)
+    value = decode_base64_text(document.text)
     if value is not None and all(character.isprintable() or character.isspace() for character in value):
-        place = document.place(0, len(document.text), as_base64(str.encode))
-        yield Found("", value, places=(place,), secret=True)
+        place = document.place(0, len(document.text), make_base64_writer(str.encode))
+        yield FoundValue("", value, places=(place,), secret=True)
 
 
-def _keys(document: Document) -> Iterator[Found]:
+def _keys(document: Document) -> Iterator[FoundValue]:
     for found in _KEY.finditer(document.text):
         group = "body" if found["body"] else "lines"
         indent = _INDENT.search(found[group])
         space = indent[0] if indent else "\n"
         place = document.place(*found.span(group), lambda new, space=space: new.replace("\n", space).encode())  # type: ignore[misc]
         value = found[group].replace(space, "\n")
-        yield Found((found["what"] or "private key").lower(), value, places=(place,), secret=True)
+        yield FoundValue((found["what"] or "private key").lower(), value, places=(place,), secret=True)
 
 
-def _entry_of_pass(document: Document) -> Iterator[Found]:
-    found = _OF_PASS.fullmatch(document.text)
+def _read_pass_entry(document: Document) -> Iterator[FoundValue]:
+    found = _PASS_ENTRY.fullmatch(document.text)
     if found is not None:
-        yield Found("password", found["password"], places=(_line(document, found, "password"),), secret=True)
+        yield FoundValue("password", found["password"], places=(_line(document, found, "password"),), secret=True)
         for field in _FIELD.finditer(document.text, found.end("password")):
-            yield Found(field["name"], field["value"], places=(_line(document, field, "value"),))
+            yield FoundValue(field["name"], field["value"], places=(_line(document, field, "value"),))
 
 
-def _two_lines(document: Document) -> Iterator[Found]:
+def _two_lines(document: Document) -> Iterator[FoundValue]:
     found = _TWO_LINES.fullmatch(document.text)
     if found is not None:
-        yield Found("user", found["user"], places=(_line(document, found, "user"),), secret=False)
-        yield Found("password", found["password"], places=(_line(document, found, "password"),), secret=True)
+        yield FoundValue("user", found["user"], places=(_line(document, found, "user"),), secret=False)
+        yield FoundValue("password", found["password"], places=(_line(document, found, "password"),), secret=True)
 
 
 def _line(document: Document, found: re.Match[str], group: str) -> Slot:
@@ -232,23 +234,23 @@ def _line(document: Document, found: re.Match[str], group: str) -> Slot:
     return document.place(*found.span(group), str.encode)
 
 
-def _assigned(document: Document) -> Iterator[Found]:
+def _read_assignments(document: Document) -> Iterator[FoundValue]:
     for found in _ASSIGNMENT.finditer(document.text):
         name, group = (found["name"], "value") if found["name"] else (found["element"], "content")
         written = found[group]
         mark = written[0] if written[0] in "\"'" else ""
-        value = _unquoted(written, mark) if group == "value" else unescape(written)
-        write = partial(_written, mark) if group == "value" else escape
+        value = _unquote(written, mark) if group == "value" else unescape(written)
+        write = partial(_quote, mark) if group == "value" else escape
         place = document.place(*found.span(group), lambda new, write=write: write(new).encode())  # type: ignore[misc]
-        yield Found(name, value, places=(place,), secret=None if named(name, value) else False)
+        yield FoundValue(name, value, places=(place,), secret=None if classify_name(name, value) else False)
 
 
-def _unquoted(written: str, mark: str) -> str:
+def _unquote(written: str, mark: str) -> str:
     """A value without its quotes and backslashes."""
     return re.sub(r"\\(.)", lambda found: _CONTROLS.get(found[1], found[1]), written[1:-1]) if mark else written
 
 
-def _written(mark: str, value: str) -> str:
+def _quote(mark: str, value: str) -> str:
     if not mark:
         return value
     escaped = re.sub(rf"[\\{mark}]", r"\\\g<0>", value)

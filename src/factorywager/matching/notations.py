@@ -8,8 +8,8 @@ from typing import Final
 
 Data = bytes | bytearray | memoryview
 
-LONGEST: Final = 40  # bytes of one escaped character; `&CounterClockwiseContourIntegral;` has 33
-MOST: Final = 16  # readings that are followed at once; only a value of nothing but backslashes has so many
+MAX_ESCAPE_LENGTH: Final = 40  # bytes of one escaped character; `&CounterClockwiseContourIntegral;` has 33
+MAX_READINGS: Final = 16  # readings that are followed at once; only a value of nothing but backslashes has so many
 
 # A backslash may itself be percent-encoded, and doubled each time that text is put into text.
 _BACKSLASHES: Final = rb"(?:\\|%(?:25)*5[cC]){1,16}"
@@ -26,8 +26,8 @@ _UNICODE: Final = re.compile(
 )
 _CSS: Final = re.compile(_BACKSLASHES + rb"([0-9A-Fa-f]{2,6}) ?")  # CSS Syntax Module Level 3, 4.3.7
 _OCTAL: Final = re.compile(_BACKSLASHES + rb"0?([0-3][0-7]{2})")
-_BEHIND: Final = re.compile(_BACKSLASHES + rb"([^A-Za-z0-9])", re.DOTALL)
-_BEHIND_PERCENT: Final = re.compile(_BACKSLASHES + rb"%(?:25){0,8}([2-7][0-9A-Fa-f])")  # JSON in a query
+_ESCAPED_SYMBOL: Final = re.compile(_BACKSLASHES + rb"([^A-Za-z0-9])", re.DOTALL)
+_ESCAPED_PERCENT: Final = re.compile(_BACKSLASHES + rb"%(?:25){0,8}([2-7][0-9A-Fa-f])")  # JSON in a query
 _CONTROL: Final = re.compile(rb"\\C-([@-_])")  # zsh's (q+)
 _ESCAPE: Final = re.compile(
     rb"%u([dD][89abAB][0-9A-Fa-f]{2})%u([dD][c-fC-F][0-9A-Fa-f]{2})|%u([0-9A-Fa-f]{4})"
@@ -37,7 +37,7 @@ _ENTITY: Final = re.compile(_AMPERSAND + rb"(?:#0{0,8}([0-9]{1,7})|#[xX]0{0,8}([
 # In single quotes of a shell; zsh leaves out quotes that would be empty.
 _APOSTROPHE: Final = re.compile(rb"'(?:\\{1,4}'|\\?\"'\\?\")'?|\\{1,4}''")
 # Java writes a character beyond U+FFFF as two references, which XML does not allow.
-_HALVES: Final = re.compile(
+_SURROGATE_ENTITIES: Final = re.compile(
     _AMPERSAND + rb"#[xX]([dD][89abAB][0-9A-Fa-f]{2});" + _AMPERSAND + rb"#[xX]([dD][c-fC-F][0-9A-Fa-f]{2});"
 )
 _DOUBLED: Final = re.compile(rb"(['\"$%{}`])\1(?:\1\1)?")  # SQL, CSV, YAML, PowerShell; compose, systemd, Terraform
@@ -48,7 +48,7 @@ _NEW_LINE: Final = re.compile(rb"[ \t]*\r?\n(?:[ \t]*\r?\n)?[ \t]*(?:(?:[-+#>|*;
 _WRAPPED: Final = re.compile(rb"[ \t]*\r?\n[ \t]*")  # by a terminal, or for one
 # What Word puts between edits of a word, and a highlighter between its parts.
 _TAGS: Final = re.compile(rb"(?:<[^<>]{1,256}>\s{0,40}){1,16}")
-LONGEST_TAGS: Final = 600  # bytes
+MAX_TAGS_LENGTH: Final = 600  # bytes
 _SPACES: Final = re.compile(rb"[ \t]+")  # in place of line ends, after a shell
 # Colours, erased lines and ends of links, which terminals do not show (ECMA-48, 8.3.117 and 8.3.41; OSC 8); also as
 # text and `cat -v` write them.
@@ -59,17 +59,17 @@ _GAP: Final = re.compile(rb"(?:[ \t\r\n]|\\+[rnt])+")  # within an encoding that
 _GAP_MARKED: Final = re.compile(rb"(?:[ \t\r\n]|\\+[rnt])*\n[ \t]*(?:[-+#>|*;]|//|--)[ \t]*")
 
 # A string of several lines in source code, or in a list, as Jupyter has it.
-_JOINT: Final = re.compile(
+_STRING_JOIN: Final = re.compile(
     rb"(?:\\+[rnt]){0,2}(?P<mark>\\{0,3}[\"'`])[ \t]*[+.,&]?[ \t]*\\?(?:\r?\n|\\+n)[ \t]*[+.&]?[ \t]*(?P=mark)"
 )
 _INDENTED: Final = re.compile(rb"(?:\\{1,16}n)?[ \t]{1,40}")  # behind the end of a line: YAML in JSON
 # Words of a header are encoded one by one, at most 75 characters each (RFC 2047, 2).
 _NEXT_WORD: Final = re.compile(rb"\?=(?:\r?\n)?[ \t]+=\?[A-Za-z0-9_-]{3,20}\?[qQbB]\?")
-_LONGEST_WORD: Final = 75
+_MAX_ENCODED_WORD: Final = 75
 
 _NAMES: Final = {b"a": 7, b"b": 8, b"e": 27, b"f": 12, b"n": 10, b"r": 13, b"t": 9, b"v": 11}
 _IN_JSON: Final = frozenset(b'"\\/')
-BEGINS_GAP: Final = frozenset(b" \t\r\n\\\"'`")
+GAP_START_BYTES: Final = frozenset(b" \t\r\n\\\"'`")
 
 # The notation of a match, the most specific first.
 SHELL, PERCENT, MARKUP, PRINTABLE, JSON, DOUBLED, PLAIN = "shell", "percent", "html", "quoted-printable", "json", \
@@ -78,7 +78,7 @@ WRAPPED: Final = "wrapped"  # a line that ends within a word, or tags in it
 NOTATIONS: Final = (SHELL, PERCENT, MARKUP, PRINTABLE, JSON, DOUBLED)
 
 
-def readings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def iter_readings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     """Everything that the bytes at a position may stand for, besides themselves.
 
     Returns:
@@ -88,7 +88,7 @@ def readings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
         yield from read(data, at)
 
 
-def _percent(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_percent(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _PERCENT.match(data, at):
         yield bytes((int(found[1], 16),)), found.end(), PERCENT
         for end in range(at + 3, found.end(), 2):  # the value's own percent sign
@@ -96,60 +96,60 @@ def _percent(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
         if found[1] >= b"8":
             yield chr(int(found[1], 16)).encode(), found.end(), PERCENT
     if found := _ESCAPE.match(data, at):
-        yield _decoded(found[3] or found[1] + found[2]), found.end(), PERCENT
+        yield _decode_utf16_hex(found[3] or found[1] + found[2]), found.end(), PERCENT
 
 
-def _entity(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _HALVES.match(data, at):
-        yield _decoded(found[1] + found[2]), found.end(), MARKUP
+def _read_entity(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+    if found := _SURROGATE_ENTITIES.match(data, at):
+        yield _decode_utf16_hex(found[1] + found[2]), found.end(), MARKUP
     if found := _ENTITY.match(data, at):
-        yield _character(found), found.end(), MARKUP
+        yield _decode_entity(found), found.end(), MARKUP
 
 
-def _quoted_printable(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_quoted_printable(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _QUOTED_PRINTABLE.match(data, at):
         yield bytes((int(found[1], 16),)), found.end(), PRINTABLE
     if found := _SOFT_BREAK.match(data, at):
         yield b"", found.end(), PRINTABLE
 
 
-def _next_word(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_next_word(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _NEXT_WORD.match(data, at):
         yield b"", found.end(), PRINTABLE
 
 
-def _underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if b"=?" in bytes(data[max(0, at - _LONGEST_WORD) : at]):
+def _read_underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+    if b"=?" in bytes(data[max(0, at - _MAX_ENCODED_WORD) : at]):
         yield b" ", at + 1, PRINTABLE  # RFC 2047, 4.2
 
 
-def _continued(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_continuation(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _SOFT_BREAK.match(data, at):
         yield b"", found.end(), SHELL
 
 
-def _quotes(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_quotes(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _APOSTROPHE.match(data, at):
         yield b"'", found.end(), SHELL
 
 
-def _doubled(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_doubled(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _DOUBLED.match(data, at):
         yield found[1], at + 2, DOUBLED
         yield found[1], found.end(), DOUBLED
 
 
-def _caret(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_caret(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _CARET.match(data, at):
         yield found[1], found.end(), SHELL
 
 
-def _metafied(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_metafied(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if at + 1 < len(data):
         yield bytes((data[at + 1] ^ 0x20,)), at + 2, SHELL  # zsh's history (Src/utils.c, metafy)
 
 
-def _space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _SPACE.match(data, at):
         yield b" ", found.end(), PERCENT if data[at] == 0x2B else PLAIN
     if found := _NEW_LINE.match(data, at):
@@ -164,44 +164,44 @@ def _space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 def _line_begins(data: Data, at: int, end: int) -> Iterator[int]:
     """The possible ends of the white space and the mark that begin a line: they may be the value's own."""
     new_line = bytes(data[at:end]).rfind(b"\n")
-    yield from range(at + new_line + 1, min(end, at + new_line + 1 + MOST))
+    yield from range(at + new_line + 1, min(end, at + new_line + 1 + MAX_READINGS))
 
 
-def _joined(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _JOINT.match(data, at):
+def _read_string_join(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+    if found := _STRING_JOIN.match(data, at):
         yield b"", found.end(), PLAIN
 
 
-def _tagged(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_tags(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _TAGS.match(data, at):
         yield b"", found.end(), WRAPPED
 
 
-def _colored(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_color(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _COLOR.match(data, at):
         yield b"", found.end(), PLAIN
 
 
-def _escaped(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def _read_escape(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _NAMED.match(data, at):
         for end in {found.end(1), found.end()}:  # the quote after it may not belong to it
             yield bytes((_NAMES[found[1]],)), end, JSON if found[1] in b"bfnrt" else SHELL
         if found[1] == b"n":
-            ends = (each.match(data, found.end(1)) for each in (_JOINT, _INDENTED))
+            ends = (each.match(data, found.end(1)) for each in (_STRING_JOIN, _INDENTED))
             yield from ((b"\n", end.end(), JSON) for end in ends if end)
     if run := _BACKSLASH_RUN.match(data, at):
-        yield from _behind_backslashes(data, at, run)
+        yield from _read_after_backslashes(data, at, run)
 
 
-def _behind_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterator[tuple[bytes, int, str]]:
+def _read_after_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterator[tuple[bytes, int, str]]:
     for one in re.finditer(rb"\\|%(?:25)*5[cC]", bytes(run[0])):
         yield b"\\", at + one.end(), JSON
     if found := _ENTITY.match(data, run.end()):
-        yield _character(found), found.end(), MARKUP  # JSON in HTML
+        yield _decode_entity(found), found.end(), MARKUP  # JSON in HTML
     if found := _DOUBLED.match(data, run.end()):
         yield found[1], run.end() + 2, DOUBLED  # JSON in CSV
     if found := _SURROGATES.match(data, at):
-        yield _decoded(found[1] + found[2]), found.end(), JSON
+        yield _decode_utf16_hex(found[1] + found[2]), found.end(), JSON
     if found := _UNICODE.match(data, at) or _CSS.match(data, at):
         number = int(next(filter(None, found.groups())), 16)
         if number < 0x110000 and not 0xD800 <= number < 0xE000:
@@ -212,17 +212,17 @@ def _behind_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterator[t
         yield bytes((found[1][0] - 64,)), found.end(), SHELL
     if found := _OCTAL.match(data, at):
         yield bytes((int(found[1], 8),)), found.end(), SHELL
-    if found := _BEHIND_PERCENT.match(data, at):
+    if found := _ESCAPED_PERCENT.match(data, at):
         yield bytes((int(found[1], 16),)), found.end(), PERCENT
-    if found := _BEHIND.match(data, at):
+    if found := _ESCAPED_SYMBOL.match(data, at):
         yield found[1], found.end(), JSON if found[1][0] in _IN_JSON else SHELL
 
 
-def _decoded(digits: bytes) -> bytes:
+def _decode_utf16_hex(digits: bytes) -> bytes:
     return bytes.fromhex(digits.decode()).decode("utf-16-be", "replace").encode()
 
 
-def _character(found: re.Match[bytes]) -> bytes:
+def _decode_entity(found: re.Match[bytes]) -> bytes:
     if found[3] is not None:
         from html.entities import html5
 
@@ -232,29 +232,29 @@ def _character(found: re.Match[bytes]) -> bytes:
 
 
 READERS: Final[dict[int, tuple[Callable[[Data, int], Iterator[tuple[bytes, int, str]]], ...]]] = {
-    **dict.fromkeys(b" \t\r\n+", (_space,)),
-    **dict.fromkeys(b"{}", (_doubled,)),
-    ord('"'): (_doubled, _joined),
-    0x1B: (_colored,),
-    ord("<"): (_tagged,),
-    ord("\\"): (_continued, _escaped, _entity, _quotes, _colored),
-    ord("%"): (_percent, _escaped, _entity, _doubled),
-    ord("&"): (_entity,),
-    ord("="): (_quoted_printable,),
-    ord("'"): (_escaped, _quotes, _doubled, _joined),
-    ord("$"): (_escaped, _doubled),
-    ord("`"): (_caret, _doubled, _joined),
-    ord("^"): (_caret, _colored),
-    ord("?"): (_next_word,),
-    ord("_"): (_underscore,),
-    0x83: (_metafied,),
+    **dict.fromkeys(b" \t\r\n+", (_read_space,)),
+    **dict.fromkeys(b"{}", (_read_doubled,)),
+    ord('"'): (_read_doubled, _read_string_join),
+    0x1B: (_read_color,),
+    ord("<"): (_read_tags,),
+    ord("\\"): (_read_continuation, _read_escape, _read_entity, _read_quotes, _read_color),
+    ord("%"): (_read_percent, _read_escape, _read_entity, _read_doubled),
+    ord("&"): (_read_entity,),
+    ord("="): (_read_quoted_printable,),
+    ord("'"): (_read_escape, _read_quotes, _read_doubled, _read_string_join),
+    ord("$"): (_read_escape, _read_doubled),
+    ord("`"): (_read_caret, _read_doubled, _read_string_join),
+    ord("^"): (_read_caret, _read_color),
+    ord("?"): (_read_next_word,),
+    ord("_"): (_read_underscore,),
+    0x83: (_read_metafied,),
 }
 
 
-def gaps(data: Data, at: int) -> Iterator[int]:
+def find_gap_ends(data: Data, at: int) -> Iterator[int]:
     """The possible ends of the white space at a position within an encoding."""
-    if data[at] in BEGINS_GAP:
-        if found := _JOINT.match(data, at):
+    if data[at] in GAP_START_BYTES:
+        if found := _STRING_JOIN.match(data, at):
             yield found.end()
         if found := _GAP.match(data, at):
             yield found.end()

@@ -12,16 +12,16 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.names import is_setting, named
+from ..detection.names import classify_name, is_setting
 from .tls_names import is_tls_option
 
 if TYPE_CHECKING:
-    from ..formats.found import Found
+    from ..formats.found import FoundValue
 
 # A larger text is not read.  AWS keeps at most 65,536 bytes as one secret, Kubernetes a megabyte.
-LONGEST: Final = 1 << 18  # characters
-MOST_MARKS: Final = 5_000  # line ends, commas and equals signs, each of which may begin another value
-_DEEPEST: Final = 4  # texts within texts
+MAX_TEXT_LENGTH: Final = 1 << 18  # characters
+MAX_SEPARATORS: Final = 5_000  # line ends, commas and equals signs, each of which may begin another value
+_MAX_DEPTH: Final = 4  # texts within texts
 
 # Every text with parts has white space, or a mark with text after it; or it is base64.  Few secrets are like that.
 _MAY_HAVE_PARTS: Final = re.compile(r"[\s:{\[<]|=[^=]|\A\"|\A[A-Za-z0-9+/]{16,}={0,2}\Z")
@@ -31,10 +31,10 @@ _IN_KUBERNETES: Final = re.compile(r"(?:.*\.)?(?:data|stringData)\.[^.]+")
 _HOST_NAME: Final = re.compile(r"(?i)(?:host|hostname|server|servername|source|addr|address|endpoint)s?\"?\Z")
 _HOST: Final = r"(?:[\w.-]++|\[[\w:.%]++\])(?::[0-9]{1,5})?"
 _HOSTS: Final = re.compile(rf"{_HOST}(?:,{_HOST})*+")
-_SHORTEST_UNNAMED: Final = 8  # characters of a secret that only its look shows
+_MIN_UNNAMED_LENGTH: Final = 8  # characters of a secret that only its look shows
 
 
-class Part(NamedTuple):
+class SecretPart(NamedTuple):
     """A secret within a text.
 
     Attributes:
@@ -43,7 +43,7 @@ class Part(NamedTuple):
         begin, end: the bytes of the text in UTF-8 where it is written; of what stands within a member, that member's.
         put: returns the whole text with a new secret here, written as this place requires.  Every other byte stays
             as it is, and the result is read again.  Raises an `ArgumentValueError` if the place cannot hold it.
-        is_secret: false only for values that `parts` returns because of ``public``.
+        is_secret: false only for values that `find_secret_parts` returns because of ``public``.
         is_certain: whether the text around it almost certainly has parts.
     """
 
@@ -59,11 +59,11 @@ class Part(NamedTuple):
         return f"Part({self.name!r})"
 
 
-class Parts(list[Part]):
+class SecretParts(list[SecretPart]):
     """The secrets within a text, in its order.
 
     Attributes:
-        is_complete: whether the text was read; one that exceeds `LONGEST` or `MOST_MARKS` is not.
+        is_complete: whether the text was read; one that exceeds `MAX_TEXT_LENGTH` or `MAX_SEPARATORS` is not.
         is_certain: whether the text almost certainly has parts; a password may have a colon, too.
     """
 
@@ -71,7 +71,7 @@ class Parts(list[Part]):
     is_certain: bool = False
 
 
-def parts(text: str, *, public: bool = False) -> Parts:
+def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
     """The secrets within a text; none if it is one secret itself, or no secret.
 
     A member that the text calls a password is one, however weak it is: a search leaves out ordinary words itself
@@ -80,10 +80,10 @@ def parts(text: str, *, public: bool = False) -> Parts:
     Args:
         public: whether to return every other value, too, for a value that the user names.
     """
-    found = Parts()
+    found = SecretParts()
     if may_have_parts(text):
         found.is_complete = is_small(text)
-        every, certain = _within(text, _DEEPEST, public)
+        every, certain = _find_nested(text, _MAX_DEPTH, public)
         found += every
         found.is_certain = certain
     return found
@@ -95,72 +95,76 @@ def may_have_parts(text: str) -> bool:
 
 
 def is_small(text: str) -> bool:
-    """Whether a text is read; see `Parts.is_complete`."""
-    return len(text) <= LONGEST and sum(map(text.count, "\n,=")) <= MOST_MARKS
+    """Whether a text is read; see `SecretParts.is_complete`."""
+    return len(text) <= MAX_TEXT_LENGTH and sum(map(text.count, "\n,=")) <= MAX_SEPARATORS
 
 
-def _within(text: str, depth: int, public: bool) -> tuple[list[Part], bool]:
+def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart], bool]:
     """The secrets within a text, and whether it almost certainly has parts."""
-    from .members import members
+    from .members import parse_members
 
-    whole = members(text) if is_small(text) else None
+    whole = parse_members(text) if is_small(text) else None
     if whole is None:
         return [], False
     # within a password that has a colon there is no other one
     depth = depth - 1 if whole.is_certain or not whole.founds[0].key else 0
-    found = [part for member in whole.founds for part in _of_member(member, partial(whole.put, member), depth, public)]
+    found = [
+        part for member in whole.founds for part in _find_in_member(member, partial(whole.put, member), depth, public)
+    ]
     if not whole.is_certain:
         found = [part._replace(is_certain=False) for part in found]
     return found, whole.is_certain
 
 
-def _of_member(found: Found, put: Callable[[str], str], depth: int, public: bool) -> Iterator[Part]:
+def _find_in_member(found: FoundValue, put: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
     """The secrets within one value of a text, or that value itself."""
     if not found.places or (found.origin is not None and found.origin.outside):
         return
     begin, end, _ = found.places[0]
     is_secret = _is_secret(found)
     is_nested = depth and may_have_parts(found.value) and not _is_address(found)
-    inner, is_certain = _within(found.value, depth, public) if is_nested else ([], False)
+    inner, is_certain = _find_nested(found.value, depth, public) if is_nested else ([], False)
     tells_all = bool(inner) and is_certain
     if not (is_secret or tells_all or public):
         return
-    from ..formats.names import shown_alone
+    from ..formats.names import make_display_key
 
-    name = shown_alone(found.key)
+    name = make_display_key(found.key)
     for part in inner:
         within = ".".join(filter(None, (name, part.name)))
         counts = part.is_secret and (is_secret or tells_all)
-        yield Part(within, part.text, begin, end, partial(_put_within, put, part), counts, part.is_certain)
+        yield SecretPart(within, part.text, begin, end, partial(_put_within, put, part), counts, part.is_certain)
     if not tells_all:
-        yield Part(name, found.value, begin, end, put, is_secret)
+        yield SecretPart(name, found.value, begin, end, put, is_secret)
     elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
-        yield Part(name, found.value, begin, end, put, False)
+        yield SecretPart(name, found.value, begin, end, put, False)
 
 
-def _is_address(found: Found) -> bool:
+def _is_address(found: FoundValue) -> bool:
     return _HOST_NAME.search(found.key) is not None and _HOSTS.fullmatch(found.value) is not None
 
 
-def _put_within(put: Callable[[str], str], part: Part, new: str) -> str:
+def _put_within(put: Callable[[str], str], part: SecretPart, new: str) -> str:
     return put(part.put(new))
 
 
-def _is_secret(found: Found) -> bool:
+def _is_secret(found: FoundValue) -> bool:
     text = found.value.strip()
     if text.lower() in _SWITCHES:
         return False
-    says = named(found.beside or found.key, text)
+    says = classify_name(found.beside or found.key, text)
     if found.secret is not None and not (found.secret and says is False and _IN_KUBERNETES.fullmatch(found.key)):
         return found.secret
     if says:
-        from ..detection.indirect_values import instruction
+        from ..detection.indirect_values import describe_indirect_value
 
-        return not is_setting(text) and instruction(text) is None
-    if len(text) < _SHORTEST_UNNAMED:
+        return not is_setting(text) and describe_indirect_value(text) is None
+    if len(text) < _MIN_UNNAMED_LENGTH:
         return False
-    from ..detection.heuristics import Look, look
-    from ..detection.tokens import known
+    from ..detection.heuristics import Appearance, classify_value
+    from ..detection.tokens import identify_token
     from .connections import is_key
 
-    return known(text) is not None or (says is None and (is_key(text) or look(text) >= Look.PASSWORD))
+    return identify_token(text) is not None or (
+        says is None and (is_key(text) or classify_value(text) >= Appearance.PASSWORD)
+    )

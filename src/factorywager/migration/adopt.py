@@ -11,7 +11,7 @@ from typing import Literal, NamedTuple
 
 from ..errors import ConflictError, CorruptError, NotFoundError
 from ..flow import Flow
-from ..flow.progress import OnProgress, Progress, ignore
+from ..flow.progress import OnProgress, Progress, ignore_progress
 from ..model import Foreign, Ref, Secret
 from ..model.suggestions import suggest_name
 from ..model.utf8 import is_utf8
@@ -33,7 +33,7 @@ class Adoption(NamedTuple):
     state: Literal["new", "unchanged", "conflict", "empty", "nameless"]
 
 
-def choose(
+def choose_entries(
     operations: Operations, service: str | None, names: Sequence[str], writers: Sequence[str]
 ) -> Flow[list[Foreign]]:
     """The entries of one service or of all, of these names and writers if any are given.
@@ -41,14 +41,14 @@ def choose(
     Raises:
         NotFoundError: there is none, or none of one of the names or writers.
     """
-    there = yield from operations.list_foreign(service, nameless=True)
+    available = yield from operations.list_foreign(service, nameless=True)
     chosen = [
-        entry for entry in there if (not names or entry.name in names) and (not writers or entry.writer in writers)
+        entry for entry in available if (not names or entry.name in names) and (not writers or entry.writer in writers)
     ]
     found = {entry.name for entry in chosen} | {entry.writer for entry in chosen}
     absent = [name for name in (*names, *writers) if name not in found]
     if absent or not chosen:
-        known = sorted({entry.name for entry in there} | {entry.writer for entry in there})
+        known = sorted({entry.name for entry in available} | {entry.writer for entry in available})
         near = suggest_name(absent[0], known) if absent and absent[0] not in known else None
         listing = "run `fw list --all --all-writers` to see which program wrote each entry"
         raise operations.error(
@@ -60,7 +60,9 @@ def choose(
     return chosen
 
 
-def plan(operations: Operations, chosen: Sequence[Foreign], *, progress: OnProgress = ignore) -> Flow[list[Adoption]]:
+def plan_adoptions(
+    operations: Operations, chosen: Sequence[Foreign], *, progress: OnProgress = ignore_progress
+) -> Flow[list[Adoption]]:
     """The outcome for each entry, compared with the store's present entries.  Changes nothing.
 
     Args:
@@ -83,25 +85,25 @@ def plan(operations: Operations, chosen: Sequence[Foreign], *, progress: OnProgr
         if value.empty:
             adoptions.append(Adoption(entry, value, "empty"))
             continue
-        held = yield from operations.get(entry.ref)
+        stored = yield from operations.get(entry.ref)
         rival = first.setdefault(entry.ref, value)
-        if rival != value or (held is not None and held != value):
+        if rival != value or (stored is not None and stored != value):
             state: Literal["new", "unchanged", "conflict"] = "conflict"
         else:
-            state = "new" if held is None else "unchanged"
+            state = "new" if stored is None else "unchanged"
         adoptions.append(Adoption(entry, value, state))
-        if held is not None:
-            held.wipe()
+        if stored is not None:
+            stored.wipe()
     return adoptions
 
 
-def apply(
+def apply_adoptions(
     operations: Operations,
     adoptions: Sequence[Adoption],
     done: dict[str, bool],
     *,
     remove: bool,
-    progress: OnProgress = ignore,
+    progress: OnProgress = ignore_progress,
 ) -> Flow[None]:
     """Carry a plan out, entry by entry; an error ends it.
 

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
-from ..project.location import NAME
-from ..project.manifest_file import manifest_in
-from ..transports.repositories import list_search_path, repository_of, top_of
+from ..project.location import MANIFEST_NAME
+from ..project.manifest_file import find_manifest_in
+from ..transports.repositories import find_worktree_root, list_search_path, resolve_git_file
 from . import drafts
 
 if TYPE_CHECKING:
@@ -65,10 +65,10 @@ def find_checkout(start: str) -> Checkout:
 def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
     """A folder's project; ``None`` if it has none, an invalid one, or no such profile."""
     from .. import __version__
-    from ..project.project import load
+    from ..project.project import load_project
 
     try:
-        return load(folder, profiles, os.environ, __version__)
+        return load_project(folder, profiles, os.environ, __version__)
     except FactoryWagerError:
         return None
 
@@ -88,11 +88,11 @@ def is_below(path: str, folder: str) -> bool:
     return os.path.join(path, "").startswith(os.path.join(folder, ""))
 
 
-def find_shared(journal: Journal[FileNote]) -> dict[str, str]:
+def find_worktree_users(journal: Journal[FileNote]) -> dict[str, str]:
     """The entries of a migration that another git worktree takes from the store, each with that worktree."""
     shared: dict[str, str] = {}
     for file in journal.items:
-        top = None if file.path is None or file.after is None else top_of(os.path.dirname(file.path))
+        top = None if file.path is None or file.after is None else find_worktree_root(os.path.dirname(file.path))
         if file.path is None or top is None:
             continue
         for worktree in _list_worktrees(top):
@@ -112,7 +112,7 @@ def _list_worktrees(top: str) -> Iterator[str]:
     link = os.path.join(top, ".git")
     links = []
     with suppress(OSError):
-        common = link if os.path.isdir(link) else repository_of(link)
+        common = link if os.path.isdir(link) else resolve_git_file(link)
         if common is None:
             return
         links += [common] if os.path.basename(common) == ".git" else []
@@ -129,6 +129,6 @@ def _list_worktrees(top: str) -> Iterator[str]:
 
 def _has_manifest(folder: str) -> bool:
     try:
-        return manifest_in(folder) is not None
+        return find_manifest_in(folder) is not None
     except FactoryWagerError:
-        return os.path.lexists(os.path.join(folder, NAME))
+        return os.path.lexists(os.path.join(folder, MANIFEST_NAME))

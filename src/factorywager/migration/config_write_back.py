@@ -8,19 +8,27 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError
-from ..formats.found import rewritten
+from ..formats.found import rewrite_values
 from ..model.reference import is_reference
 from ..project import value_files
 from ..project.dotenv.file_names import is_dotenv_name
 from . import drafts
 from .checkout import load_project
-from .write_back import DotenvFile, Mark, Place, WriteBack, describe_foreign_mark, is_foreign_service, list_named_places
+from .write_back import (
+    FileWithStandIns,
+    StandIn,
+    StoredEntry,
+    WriteBack,
+    describe_foreign_stand_in,
+    is_foreign_service,
+    list_referenced_entries,
+)
 
 if TYPE_CHECKING:
     from ..model import Secret
 
 
-def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[DotenvFile]:
+def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[FileWithStandIns]:
     """Those of these files that have another format than dotenv, with a mark for each reference and no statements.
 
     Args:
@@ -29,25 +37,27 @@ def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]
     files = []
     for path in dict.fromkeys(os.path.realpath(each) for each in paths if not is_dotenv_name(os.path.basename(each))):
         with suppress(FactoryWagerError):  # it must not stand in the way of undoing other files
-            source = value_files.parsed(contents.get(path) or drafts.read(path) or b"", path, {})
+            source = value_files.parse_value_file(contents.get(path) or drafts.read(path) or b"", path, {})
             if source.format is not None and source.format.name != "dotenv":
                 references = [each for each in source.found if is_reference(each.value)]
                 marks = [_mark_reference(path, each.key, each.value) for each in references]
-                files.append(DotenvFile(path, source.raw, (), marks, None))
+                files.append(FileWithStandIns(path, source.raw, (), marks, None))
     return files
 
 
-def plan_config_write_back(file: DotenvFile, before: DotenvFile | None, stored: Mapping[Place, Secret]) -> WriteBack:
+def plan_config_write_back(
+    file: FileWithStandIns, before: FileWithStandIns | None, stored: Mapping[StoredEntry, Secret]
+) -> WriteBack:
     """A file from `read_config_files`, with the stored values in place of its references.
 
     Args:
         before: the same file before undoing, with the marks whose restored values are to be replaced too.
     """
     file = file._replace(marks=[*file.marks, *(() if before is None else before.marks)])
-    found, changes, problems = value_files.parsed(file.raw, file.path, {}).by_key(), [], {}
+    found, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
     for mark in file.marks:
         if mark.is_foreign:
-            problems[mark.variable] = describe_foreign_mark(mark)
+            problems[mark.variable] = describe_foreign_stand_in(mark)
         elif not mark.places or mark.places[0] not in stored:
             problems[mark.variable] = "not found in the store" if mark.places else "it is not a whole, current secret"
         else:
@@ -60,9 +70,9 @@ def plan_config_write_back(file: DotenvFile, before: DotenvFile | None, stored: 
                 changes.append(change)
             else:
                 problems[mark.variable] = "the file's format cannot hold the value"
-    return WriteBack(file, rewritten(file.raw, changes), [each.key for each, _ in changes], problems)
+    return WriteBack(file, rewrite_values(file.raw, changes), [each.key for each, _ in changes], problems)
 
 
-def _mark_reference(path: str, key: str, text: str) -> Mark:
-    places, folder = list_named_places(text), os.path.dirname(path)
-    return Mark(0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places))
+def _mark_reference(path: str, key: str, text: str) -> StandIn:
+    places, folder = list_referenced_entries(text), os.path.dirname(path)
+    return StandIn(0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places))

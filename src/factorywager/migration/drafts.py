@@ -8,11 +8,11 @@ from typing import Final, Literal
 from ..errors import AccessDeniedError, ConflictError, StorageFullError
 from ..project.value_files import KIND
 from ..transports.files import exchange
-from ..transports.files.descriptor import Failures
+from ..transports.files.descriptor import FileErrors
 from ..transports.files.exchange import FileDraft
-from ..transports.files.reading import status_of
+from ..transports.files.reading import stat_file
 
-_FAILURES: Final = Failures(
+_FAILURES: Final = FileErrors(
     hints={
         **KIND.failures.hints,
         AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
@@ -24,7 +24,7 @@ _FAILURES: Final = Failures(
 _KIND: Final = KIND._replace(failures=_FAILURES)
 
 
-def draft(path: str, migration: str, number: int, direction: Literal["new", "old"]) -> FileDraft:
+def make_draft(path: str, migration: str, number: int, direction: Literal["new", "old"]) -> FileDraft:
     """The draft of a migration's ``number``-th file; the two directions have different names."""
     return FileDraft(
         path, os.path.join(os.path.dirname(path), f".factorywager-{migration}-{number}.{direction}"), _KIND
@@ -33,17 +33,17 @@ def draft(path: str, migration: str, number: int, direction: Literal["new", "old
 
 def read(path: str) -> bytes | None:
     """The file's bytes; ``None`` if there is no such file."""
-    return exchange.read_if_there(path, KIND)
+    return exchange.read_if_exists(path, KIND)
 
 
-def examine(path: str) -> os.stat_result:
+def stat_for_rewrite(path: str) -> os.stat_result:
     """The status of a file that can be changed.
 
     Raises:
         NotFoundError: it is gone.
         ConflictError: it has several names, and under the others it would stay as it is.
     """
-    found = status_of(path, KIND.failures)
+    found = stat_file(path, KIND.failures)
     if found.st_nlink > 1:
         raise ConflictError(
             f"{path} has {found.st_nlink} hard links, and the other links would keep the secrets",
@@ -52,12 +52,12 @@ def examine(path: str) -> os.stat_result:
     return found
 
 
-def rehearse(draft: FileDraft, data: bytes) -> None:
+def check_rewrite(draft: FileDraft, data: bytes) -> None:
     """Raise the errors that changing the file would raise, and change nothing.
 
     Raises:
-        NotFoundError, ConflictError: see `examine`.
+        NotFoundError, ConflictError: see `stat_for_rewrite`.
         AccessDeniedError, StorageFullError: see `FileDraft.write`.
     """
-    examine(draft.path)
-    draft.rehearse(data)
+    stat_for_rewrite(draft.path)
+    draft.check_writable(data)

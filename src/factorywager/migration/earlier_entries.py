@@ -11,16 +11,16 @@ from collections.abc import Mapping, Set
 
 from ..errors import AccessDeniedError, ArgumentValueError
 from ..flow import Flow
-from ..formats.found import Found
+from ..formats.found import FoundValue
 from ..model import Secret
 from ..model.ref import entry_name
 from ..model.reference import is_reference
-from ..model.standard_names import name_of
+from ..model.standard_names import name_for_variable
 from ..operations import Operations
 
 
 def find_earlier_entries(
-    operations: Operations, service: str, titled: Mapping[str, Found], taken: Set[str]
+    operations: Operations, service: str, titled: Mapping[str, FoundValue], taken: Set[str]
 ) -> Flow[dict[str, str]]:
     """The existing entry for each value whose title names none; empty for a store that cannot be listed.
 
@@ -40,7 +40,7 @@ def find_earlier_entries(
     for name in sorted(free):
         groups.setdefault(_strip_numbers(name), []).append(name)
     former = {
-        name: [name_of(service, each) for each in (found.short_title, found.key) if each]
+        name: [name_for_variable(service, each) for each in (found.short_title, found.key) if each]
         for name, found in titled.items()
         if name not in stored and not is_reference(found.value)
     }

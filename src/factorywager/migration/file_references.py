@@ -1,4 +1,6 @@
-"""`file_references`: the files in which a migration has put references to an entry, and which still contain them."""
+"""`find_file_references`: the files in which a migration has put references to an entry, and which still
+contain them.
+"""
 
 from __future__ import annotations
 
@@ -8,13 +10,13 @@ from functools import partial
 from typing import NamedTuple
 
 from ..flow import Flow, Work
-from ..ledger.records import Records
+from ..ledger.records import JournalReader
 from ..model import Ref
-from ..model.reference import SCHEME, written
+from ..model.reference import SCHEME, format_reference
 from ..operations import Operations
 from ..project.dotenv.lines import index_lines, name_shadowed_entry
-from ..project.value_files import LONGEST
-from ..transports.files.reading import read_found
+from ..project.value_files import MAX_FILE_BYTES
+from ..transports.files.reading import read_regular_file
 from .notes import MIGRATIONS
 
 
@@ -25,7 +27,7 @@ class FileReference(NamedTuple):
     run: str
 
 
-def file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileReference]]:
+def find_file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileReference]]:
     """The files that migrations of the last 30 days have changed, and that refer to the entry now.
 
     Raises:
@@ -34,7 +36,7 @@ def file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileRefer
     .. versionadded:: 1.4
     """
     yield from operations.serving(operations.terms())  # its name is known then
-    records = Records.of(operations, MIGRATIONS)
+    records = JournalReader.of(operations, MIGRATIONS)
     try:
         journals = yield from records.journals()
     finally:
@@ -47,17 +49,17 @@ def file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileRefer
         for entry in file.entries
         if entry.name == ref.name
     }
-    found: list[FileReference] = yield Work(partial(_holding, runs, ref), operations.terms().deadline)
+    found: list[FileReference] = yield Work(partial(_find_files_referring, runs, ref), operations.terms().deadline)
     return found
 
 
-def _holding(runs: dict[str, tuple[str, str]], ref: Ref) -> list[FileReference]:
-    plain = re.escape(written(ref).removeprefix(SCHEME))
+def _find_files_referring(runs: dict[str, tuple[str, str]], ref: Ref) -> list[FileReference]:
+    plain = re.escape(format_reference(ref).removeprefix(SCHEME))
     mention = re.compile(rf"{SCHEME}(?:[a-z0-9-]+@)?{plain}(?![A-Za-z0-9._~%-])".encode())
     found = []
     for path, (run, variable) in runs.items():
         try:
-            raw = read_found(path, LONGEST)
+            raw = read_regular_file(path, MAX_FILE_BYTES)
         except OSError:  # gone or unreadable: then no program reads the reference either
             continue
         if mention.search(raw) or _has_reference(raw, variable, ref.name):

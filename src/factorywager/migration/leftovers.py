@@ -16,14 +16,16 @@ from .notes import FileNote
 
 if TYPE_CHECKING:
     from ..ledger.fingerprints import Fingerprints
-    from ..ledger.ledger import Ledger
-    from ..transports.files.exchange import FileDraft, Match
+    from ..ledger.ledger import JournalWriter
+    from ..transports.files.exchange import ContentMatcher, FileDraft
     from .transaction import MigrationContext
 
-_DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)")  # see `drafts.draft`
+_DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)")  # see `drafts.make_draft`
 
 
-def settle(context: MigrationContext, ledger: Ledger[FileNote], journal: Journal[FileNote]) -> Flow[Journal[FileNote]]:
+def clean_up_drafts(
+    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote]
+) -> Flow[Journal[FileNote]]:
     """Tidy up the drafts of a killed process, and record the files that it never changed.
 
     Raises:
@@ -32,20 +34,20 @@ def settle(context: MigrationContext, ledger: Ledger[FileNote], journal: Journal
     for number, file in enumerate(journal.items):
         if file.path is None:
             continue
-        new, old = pair(journal, number)
-        before, after = matches(ledger.fingerprints, file)
+        new, old = get_draft_pair(journal, number)
+        before, after = make_matchers(writer.fingerprints, file)
         if file.begun is not False:
-            waits: bool = yield Work(partial(new.waits, after), context.operations.terms().deadline)
+            waits: bool = yield Work(partial(new.is_pending, after), context.operations.terms().deadline)
             if waits:
-                journal = yield from ledger.advance(journal, number, file._replace(begun=False))
-        yield context.work(partial(new.settle, before, after))
-        yield context.work(partial(old.settle, after, before))
-    for beside in (yield from notes.side_files(ledger.records, journal)):
-        yield context.work(beside.settle)
+                journal = yield from writer.update_item(journal, number, file._replace(begun=False))
+        yield context.work(partial(new.recover, before, after))
+        yield context.work(partial(old.recover, after, before))
+    for beside in (yield from notes.read_side_files(writer.records, journal)):
+        yield context.work(beside.remove_draft)
     return journal
 
 
-def pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, FileDraft]:
+def get_draft_pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, FileDraft]:
     """The drafts of a file, forwards and backwards.
 
     Undoing follows a symbolic link that has taken the file's place since.
@@ -53,38 +55,38 @@ def pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, FileDraft]
     path = journal.items[number].path
     assert path is not None  # the callers have checked
     return (
-        drafts.draft(path, journal.identity, number, "new"),
-        drafts.draft(os.path.realpath(path), journal.identity, number, "old"),
+        drafts.make_draft(path, journal.identity, number, "new"),
+        drafts.make_draft(os.path.realpath(path), journal.identity, number, "old"),
     )
 
 
-def matches(prints: Fingerprints, file: FileNote) -> tuple[Match, Match]:
+def make_matchers(fingerprints: Fingerprints, file: FileNote) -> tuple[ContentMatcher, ContentMatcher]:
     """Recognize a file as it was before, and after."""
     return (
-        lambda raw: prints.fit(file.before, "file", raw),
-        lambda raw: prints.fit(file.after, "file", raw),
+        lambda raw: fingerprints.matches(file.before, "file", raw),
+        lambda raw: fingerprints.matches(file.after, "file", raw),
     )
 
 
-def remaining_drafts(journal: Journal[FileNote]) -> list[str]:
+def list_remaining_drafts(journal: Journal[FileNote]) -> list[str]:
     """The drafts that are still there; looks at the files' directories."""
     return [
         draft.at
         for number, file in enumerate(journal.items)
         if file.path is not None
-        for draft in pair(journal, number)
+        for draft in get_draft_pair(journal, number)
         if os.path.lexists(draft.at)
     ]
 
 
-def unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileNote]]) -> list[str]:
+def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileNote]]) -> list[str]:
     """Drafts beside these files that no journal knows: of a migration into another store, or one without records."""
     known = {
         draft.at
         for journal in journals
         for number, file in enumerate(journal.items)
         if file.path is not None
-        for draft in pair(journal, number)
+        for draft in get_draft_pair(journal, number)
     }
     found: list[str] = []
     for folder in sorted({os.path.dirname(path) for path in paths}):

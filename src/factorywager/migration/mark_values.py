@@ -11,9 +11,9 @@ from ..model import Ref, Secret
 from ..operations.follow import check_reachable
 from ..project.dotenv.lines import name_shadowed_entry
 from ..project.inventory import take_inventory
-from ..project.outcome import ValueStatus, wipe
+from ..project.outcome import ValueStatus, wipe_outcomes
 from .checkout import open_resolver
-from .write_back import DotenvFile, Mark, Place
+from .write_back import FileWithStandIns, StandIn, StoredEntry
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ..project.resolver import Resolver
 
 
-class MarkValues:
+class StandInValues:
     """Reads the values of `StandIn` lines.  The caller wipes them.
 
     Args:
@@ -36,13 +36,13 @@ class MarkValues:
 
     def __init__(self, operations: Operations, open_store: Callable[[str], Operations], *, is_needed: bool) -> None:
         self.delivered: dict[str, dict[str, Secret | str]] = {}
-        self.referred: dict[Place, Secret] = {}
-        self.absent: set[Place] = set()
+        self.referred: dict[StoredEntry, Secret] = {}
+        self.absent: set[StoredEntry] = set()
         self._operations = operations if is_needed else operations.locked()
         self._open_store = open_store
         self._is_needed = is_needed
 
-    def resolve(self, files: Iterable[DotenvFile]) -> Flow[None]:
+    def resolve(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
         """Fill `delivered`.  The first file with a variable's mark decides its value."""
         for file in files:
             found = self.delivered.setdefault(file.path, {})
@@ -54,7 +54,7 @@ class MarkValues:
                     except FactoryWagerError as error:
                         found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
 
-    def follow(self, files: Iterable[DotenvFile]) -> Flow[None]:
+    def follow(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
         """Fill `referred` and `absent` for the marks that `resolve` has not answered."""
         names: dict[tuple[str | None, str], set[str]] = {}
         for file in files:
@@ -71,8 +71,8 @@ class MarkValues:
                 if self._is_needed:
                     raise
                 continue
-            self.referred |= {Place(store, Ref(service, name)): value for name, value in found.items()}
-            self.absent |= {Place(store, Ref(service, name)) for name in own if name not in found}
+            self.referred |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
+            self.absent |= {StoredEntry(store, Ref(service, name)) for name in own if name not in found}
 
     def wipe(self) -> None:
         """Zero the values."""
@@ -80,7 +80,9 @@ class MarkValues:
             if isinstance(value, Secret):
                 value.wipe()
 
-    def _resolve_marks(self, resolver: Resolver, marks: Sequence[Mark], found: dict[str, Secret | str]) -> Flow[None]:
+    def _resolve_marks(
+        self, resolver: Resolver, marks: Sequence[StandIn], found: dict[str, Secret | str]
+    ) -> Flow[None]:
         """A file gets the stored text if `run` would expand it, reject it, or prefer that of ``.env.local``."""
         raw = {mark.variable: mark.is_shadowed for mark in marks if mark.is_shadowed or mark.is_template}
         outcomes = yield from resolver.resolve_all([mark.variable for mark in marks if mark.variable not in raw])
@@ -93,7 +95,7 @@ class MarkValues:
                 elif outcome.value is not None and not resolver.dotenv.is_from_file(outcome):
                     found[name] = Secret(outcome.value.bytes)
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
         if raw:
             yield from _read_stored(resolver, raw, [name for name in raw if raw[name]], found)
 

@@ -11,14 +11,16 @@ from ..formats import registry
 from ..model import Secret
 from ..model.reference import is_reference
 from ..project.value_files import ValueFile
-from .plan import MigrationStep, Rewrite, planned
+from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
     from ..ledger.fingerprints import Fingerprints
     from .notes import FileNote
 
 
-def merged(prints: Fingerprints, file: FileNote, before: bytes, now: bytes, declared: frozenset[str]) -> bytes | None:
+def merge_original_lines(
+    fingerprints: Fingerprints, file: FileNote, before: bytes, now: bytes, declared: frozenset[str]
+) -> bytes | None:
     """The file's present bytes with the values that left it; ``None`` if these would change its present values.
 
     A line of the migration that is gone comes back at its place among the others.
@@ -27,37 +29,41 @@ def merged(prints: Fingerprints, file: FileNote, before: bytes, now: bytes, decl
         before: the file's bytes before the migration.
         declared: as `MigrationPlan.declared`.
     """
-    rewrite = _rewrite(prints, file, before, declared)
+    rewrite = _recompute_rewrite(fingerprints, file, before, declared)
     if rewrite is None:
         return None
-    lines, made, at = now.split(b"\n"), list[bytes](), 0
+    lines, result, at = now.split(b"\n"), list[bytes](), 0
     numbers: dict[bytes, list[int]] = {}
     for number, line in enumerate(lines):
         numbers.setdefault(line, []).append(number)
-    for old, new in _changes(rewrite, {each.key for each in file.entries}):
+    for old, new in _list_changed_lines(rewrite, {each.key for each in file.entries}):
         starts = numbers.get(new[0], ()) if new else (at,)
         found = next((n for n in starts if n >= at and lines[n : n + len(new)] == new), None)
         if found is not None:
-            made += lines[at:found]
+            result += lines[at:found]
             at = found + len(new)
-        made += old
-    text = b"\n".join([*made, *lines[at:]])
-    return text if _says_both(file, before, now, text) else None
+        result += old
+    text = b"\n".join([*result, *lines[at:]])
+    return text if _has_all_values(file, before, now, text) else None
 
 
-def _says_both(file: FileNote, before: bytes, now: bytes, text: bytes) -> bool:
+def _has_all_values(file: FileNote, before: bytes, now: bytes, text: bytes) -> bool:
     """Whether a text has each value that is in the file now, and those of the migration that are not."""
     try:
         form = registry.by_name(file.format or "")
-        then, today, made = (form.read_values(each, file.given or "", os.environ) for each in (before, now, text))
+        original, present, combined = (
+            form.read_values(each, file.given or "", os.environ) for each in (before, now, text)
+        )
     except FactoryWagerError:
         return False
-    there = {name: value for name, value in today.items() if value and not is_reference(value)}
-    back = {each.key: then[each.key] for each in file.entries if each.key in then}
-    return {**made, **back, **there} == made
+    current = {name: value for name, value in present.items() if value and not is_reference(value)}
+    restored = {each.key: original[each.key] for each in file.entries if each.key in original}
+    return {**combined, **restored, **current} == combined
 
 
-def _rewrite(prints: Fingerprints, file: FileNote, before: bytes, declared: frozenset[str]) -> Rewrite | None:
+def _recompute_rewrite(
+    fingerprints: Fingerprints, file: FileNote, before: bytes, declared: frozenset[str]
+) -> FileRewrite | None:
     """The file as the migration changed it; only its fingerprint was kept."""
     try:
         form = registry.by_name(file.format or "")
@@ -67,13 +73,17 @@ def _rewrite(prints: Fingerprints, file: FileNote, before: bytes, declared: froz
             MigrationStep(source, founds[each.key], each.name, Secret(""), "unchanged", each.hash)
             for each in file.entries
         ]
-        plan = planned(file.service, file.treatment, steps, prints, file.provider, declared=declared)
+        plan = build_plan_from_steps(
+            file.service, file.treatment, steps, fingerprints, file.provider, declared=declared
+        )
     except (FactoryWagerError, KeyError):
         return None
-    return next((each for each in plan.rewrites if prints.fit(file.after, "file", each.after)), None)
+    return next((each for each in plan.rewrites if fingerprints.matches(file.after, "file", each.after)), None)
 
 
-def _changes(rewrite: Rewrite, keys: Container[str]) -> Iterator[tuple[Sequence[bytes], Sequence[bytes]]]:
+def _list_changed_lines(
+    rewrite: FileRewrite, keys: Container[str]
+) -> Iterator[tuple[Sequence[bytes], Sequence[bytes]]]:
     """The lines of each value, before and after; values that share a line stay together."""
     raw = rewrite.source.raw
     before, after = raw.split(b"\n"), rewrite.after.split(b"\n")

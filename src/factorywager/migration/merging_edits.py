@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ..project.dotenv.header import remove_header
-from ..project.dotenv.lines import Line, index_lines, list_disabled
+from ..project.dotenv.lines import DotenvLine, index_lines, list_disabled
 
 BOM: Final = "\ufeff"
 
@@ -20,7 +20,7 @@ _STATEMENT: Final = re.compile(
 _COMMENTED: Final = re.compile(r"#[ \t]+(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)[ \t]*[=:]")
 
 
-class Statement(NamedTuple):
+class DotenvStatement(NamedTuple):
     """One line of a dotenv file, or all lines of a quoted value.
 
     Attributes:
@@ -31,7 +31,7 @@ class Statement(NamedTuple):
 
     text: str
     end: str
-    line: Line | None
+    line: DotenvLine | None
 
     def __repr__(self) -> str:
         return f"Statement({self.line!r})"
@@ -41,13 +41,15 @@ class Statement(NamedTuple):
         return self.line is not None and self.line.form == "value"
 
 
-def split_statements(raw: bytes) -> list[Statement]:
+def split_statements(raw: bytes) -> list[DotenvStatement]:
     """A file's statements, without a byte order mark."""
     text = raw.decode("utf-8", "surrogateescape").removeprefix(BOM)
-    return [Statement(one, end, next(iter(index_lines(one).values()), None)) for one, end in _STATEMENT.findall(text)]
+    return [
+        DotenvStatement(one, end, next(iter(index_lines(one).values()), None)) for one, end in _STATEMENT.findall(text)
+    ]
 
 
-def join_statements(statements: Sequence[Statement], like: bytes) -> bytes:
+def join_statements(statements: Sequence[DotenvStatement], like: bytes) -> bytes:
     """The file of these statements, with the byte order mark and the newlines of ``like``."""
     newline = "\r\n" if b"\r\n" in like else "\n"
     parts = [BOM] if like.startswith(BOM.encode()) else []
@@ -56,9 +58,9 @@ def join_statements(statements: Sequence[Statement], like: bytes) -> bytes:
     return "".join(parts).encode("utf-8", "surrogateescape")
 
 
-def has_stand_ins(statements: Sequence[Statement]) -> bool:
+def has_stand_ins(statements: Sequence[DotenvStatement]) -> bool:
     """Whether a variable's line is still a comment or reference for a stored value."""
-    assigned = {_name(one) for one in statements if one.has_value}
+    assigned = {_get_variable(one) for one in statements if one.has_value}
     return any(one.line is not None and one.line.name not in assigned for one in statements)
 
 
@@ -75,53 +77,53 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     line still counts, and the old one comes back as a comment.  So does a line that the user has commented out.
     """
     old, new, present = map(split_statements, (remove_header(before), remove_header(after), now))
-    removed, added = _group(_subtract(old, new)), _group(_subtract(new, old))
+    removed, added = _group_by_variable(_subtract(old, new)), _group_by_variable(_subtract(new, old))
     names = removed.keys() - {None}
     untouched = {one.text for one in new if one.has_value}
-    assigned = {_name(one) for one in present if one.has_value and one.text not in untouched}
+    assigned = {_get_variable(one) for one in present if one.has_value and one.text not in untouched}
     texts = {one.text for one in present}
     comments = (one.text for one in _subtract(present, new) if one.line is None)
     disabled = {text: name for text in comments for name in list_disabled(text) if name in names}
-    for name in (names & assigned) | (set(disabled.values()) - set(map(_name, present))):
+    for name in (names & assigned) | (set(disabled.values()) - set(map(_get_variable, present))):
         removed[name] = [_comment_out(one) for one in removed[name] if one.text not in texts]
-    left = Counter(_name(one) for one in present if one.line is not None and not one.has_value)
+    left = Counter(_get_variable(one) for one in present if one.line is not None and not one.has_value)
     kept = Counter(one.text for one in old if one.line is not None and not one.has_value)
     kept &= Counter(one.text for one in new)
     extra = Counter(one.text for one in added.get(None, ()))
-    made: list[list[Statement]] = [[]]
+    groups: list[list[DotenvStatement]] = [[]]
     places: dict[str | None, int] = {}
     for one in present:
-        name = _name(one)
+        name = _get_variable(one)
         if extra[one.text] > 0:
             extra[one.text] -= 1
         elif one.text in disabled:
             name = disabled[one.text]
-            made.append([])
+            groups.append([])
         elif name in names and not one.has_value and (left[name] == 1 or not kept[one.text]):
             count = len(removed[name]) if left[name] == 1 else 1
-            back, removed[name] = removed[name][:count], removed[name][count:]
-            made.append([*back[:-1], *(_replace_line(one, last, added.get(name, ())) for last in back[-1:])])
+            restored, removed[name] = removed[name][:count], removed[name][count:]
+            groups.append([*restored[:-1], *(_replace_line(one, last, added.get(name, ())) for last in restored[-1:])])
         else:
-            made.append([one])
+            groups.append([one])
         left[name] -= not one.has_value
-        places[name] = len(made) - 1
+        places[name] = len(groups) - 1
     at = 0
     for one in old:  # a line that is gone follows the variable that it followed before
-        name = _name(one)
+        name = _get_variable(one)
         if name is not None:
             at = places.get(name, at)
         if removed.get(name) and (name is not None or one == removed[name][0]):
-            made[at].append(removed[name].pop(0))
-    statements = [one for group in made for one in group]
+            groups[at].append(removed[name].pop(0))
+    statements = [one for group in groups for one in group]
     reverted = join_statements(statements, now)
     return reverted if has_stand_ins(statements) else remove_header(reverted)
 
 
-def _name(statement: Statement) -> str | None:
+def _get_variable(statement: DotenvStatement) -> str | None:
     return None if statement.line is None else statement.line.name
 
 
-def _subtract(statements: Sequence[Statement], others: Sequence[Statement]) -> Iterator[Statement]:
+def _subtract(statements: Sequence[DotenvStatement], others: Sequence[DotenvStatement]) -> Iterator[DotenvStatement]:
     """The statements that are not among the others."""
     counts = Counter(one.text for one in others)
     for one in statements:
@@ -130,23 +132,25 @@ def _subtract(statements: Sequence[Statement], others: Sequence[Statement]) -> I
             yield one
 
 
-def _group(statements: Iterator[Statement]) -> dict[str | None, list[Statement]]:
-    groups: dict[str | None, list[Statement]] = {}
+def _group_by_variable(statements: Iterator[DotenvStatement]) -> dict[str | None, list[DotenvStatement]]:
+    groups: dict[str | None, list[DotenvStatement]] = {}
     for one in statements:
-        groups.setdefault(_name(one), []).append(one)
+        groups.setdefault(_get_variable(one), []).append(one)
     return groups
 
 
-def _comment_out(statement: Statement) -> Statement:
+def _comment_out(statement: DotenvStatement) -> DotenvStatement:
     if statement.line is not None and statement.line.form == "comment":
         return statement
-    return Statement(re.sub(r"\A|\r\n?|\n", r"\g<0># ", statement.text), statement.end, None)
+    return DotenvStatement(re.sub(r"\A|\r\n?|\n", r"\g<0># ", statement.text), statement.end, None)
 
 
-def _replace_line(present: Statement, old: Statement, written: Sequence[Statement]) -> Statement:
+def _replace_line(
+    present: DotenvStatement, old: DotenvStatement, written: Sequence[DotenvStatement]
+) -> DotenvStatement:
     """The old statement in place of the present one, with a comment that the user has added to that line."""
     if present.line is None or any(one.text == present.text for one in written):
         return old._replace(end=present.end)
     (begin, end), text = present.line.span, present.text
     inner = old.text if old.line is None else old.text[slice(*old.line.span)]
-    return Statement(text[:begin] + inner + text[end:], present.end, old.line)
+    return DotenvStatement(text[:begin] + inner + text[end:], present.end, old.line)

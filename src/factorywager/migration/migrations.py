@@ -7,32 +7,32 @@ from typing import Final, NamedTuple, TypeAlias
 
 from ..errors import ArgumentValueError, ConflictError
 from ..flow import Flow
-from ..flow.progress import OnProgress, ignore
+from ..flow.progress import OnProgress, ignore_progress
 from ..ledger.fingerprints import Fingerprints
 from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import Ledger
-from ..ledger.records import Records
+from ..ledger.ledger import JournalWriter
+from ..ledger.records import JournalReader
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
 from ..stores.abilities import Lasting
 from . import notes, resuming, transaction
 from . import plan as plans
 from .kept import complete_journals
-from .leftovers import remaining_drafts, settle
+from .leftovers import clean_up_drafts, list_remaining_drafts
 from .notes import FileNote
-from .plan import Edit, MigrationPlan, Treatment
-from .runs import ANY, Which, places
+from .plan import FileTreatment, MigrationPlan, PrecomputedEdit
+from .runs import ANY_MIGRATION, MigrationSelector, list_known_paths
 from .selection import ChosenValue
-from .transaction import MigrationContext, Tally
-from .undo import rehearse, undo
-from .undo_entries import Prospect, UndoneItem
+from .transaction import MigrationContext, MigrationProgress
+from .undo import dry_run_undo, undo
+from .undo_entries import DryRunState, UndoneItem
 
 OnPlan: TypeAlias = Callable[[MigrationPlan], None]
 
 _NOTHING_TO_UNDO: Final = "no migration to undo"
 
 
-class Job(NamedTuple):
+class MigrationJob(NamedTuple):
     """A migration to carry out.
 
     Attributes:
@@ -44,12 +44,12 @@ class Job(NamedTuple):
         beside: files that the migration also writes.
         follow: whether a reference counts as the value that it stands for.
         advice: the hint of a conflict, if the service is this project's own.
-        edit: the files' new contents, if the caller computes them; the treatment is `Treatment.REPLACE` then.
+        edit: the files' new contents, if the caller computes them; the treatment is `FileTreatment.REPLACE` then.
     """
 
     service: str
     chosen: Sequence[ChosenValue]
-    treatment: Treatment = Treatment.KEEP
+    treatment: FileTreatment = FileTreatment.KEEP
     force: bool = False
     proposed: str | None = None
     provider: str | None = None
@@ -57,10 +57,10 @@ class Job(NamedTuple):
     beside: Sequence[ManifestChange] = ()
     follow: bool = False
     advice: str | None = None
-    edit: Edit | None = None
+    edit: PrecomputedEdit | None = None
 
 
-class Migrations:
+class Migrator:
     """Runs migrations into the selected store.
 
     The first verb that changes anything takes the lock, and `close` releases it: until then no other process migrates.
@@ -76,34 +76,34 @@ class Migrations:
         self, operations: Operations, another: Callable[[str], Operations], now: int, *, recorded: bool = True
     ) -> None:
         self._operations = operations
-        self._another = another
+        self._open_store = another
         self._now = now
         self._recorded = recorded
         self._fresh: Operations | None = None
-        self._records: Records[FileNote] | None = None
-        self._ledger: Ledger[FileNote] | None = None
+        self._records: JournalReader[FileNote] | None = None
+        self._writer: JournalWriter[FileNote] | None = None
         self._journals: dict[str, Journal[FileNote]] | None = None  # by identity
-        self._prints: Fingerprints | None = None
+        self._fingerprints: Fingerprints | None = None
 
     # --- read-only ------------------------------------------------------------------------------
 
-    def plan(self, job: Job) -> Flow[MigrationPlan]:
-        """The plan that `migrate` would carry out.  See `plan.make` for its errors."""
-        return (yield from self._make(job, (yield from self._read_fingerprints())))
+    def plan(self, job: MigrationJob) -> Flow[MigrationPlan]:
+        """The plan that `migrate` would carry out.  See `plan.make_plan` for its errors."""
+        return (yield from self._make_plan(job, (yield from self._read_fingerprints())))
 
-    def journals(self) -> Flow[list[Journal[FileNote]]]:
+    def list_journals(self) -> Flow[list[Journal[FileNote]]]:
         """The migrations that can be undone or are interrupted, the earliest first.
 
         An import has a migration for each app, so they are read only once, and once more when the lock is taken.  From
         then on only this object changes them, and reads again those that it has changed.
         """
-        records = yield from self._look()
+        records = yield from self._open_records()
         if records is None:
             return []
         if self._journals is None:
             found = yield from complete_journals(records, (yield from records.journals()))
             self._journals = {one.identity: one for one in found}
-        changed = set[str]() if self._ledger is None else self._ledger.changed
+        changed = set[str]() if self._writer is None else self._writer.changed
         for identity in list(changed):
             found = yield from records.read_journals((yield from records.list_names(identity)))
             self._journals.pop(identity, None)
@@ -111,53 +111,70 @@ class Migrations:
             changed.remove(identity)
         return [self._journals[identity] for identity in sorted(self._journals)]
 
-    def rehearse(self, job: Job, tally: Tally, *, planned: OnPlan | None = None) -> Flow[None]:
+    def check_writable(
+        self, job: MigrationJob, job_progress: MigrationProgress, *, planned: OnPlan | None = None
+    ) -> Flow[None]:
         """Plan the job, and raise the errors that `migrate` would raise.
 
         Raises:
             ConflictError, AccessDeniedError, StorageFullError: see `migrate`.
         """
-        if (records := (yield from self._look())) is not None:
-            yield from records.rehearse()
+        if (records := (yield from self._open_records())) is not None:
+            yield from records.check_writable()
         plan = yield from self.plan(job)
-        tally.plan = plan
+        job_progress.plan = plan
         if planned is not None:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
-        transaction.check(plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice)
-        self._superseded((yield from self.journals()), plan)
-        yield from transaction.rehearse(self._context(ignore, tally), plan)
+        transaction.check_conflicts(
+            plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice
+        )
+        self._find_superseded((yield from self.list_journals()), plan)
+        yield from transaction.check_plan(self._make_context(ignore_progress, job_progress), plan)
 
-    def rehearse_undo(
-        self, which: Which = ANY, *, force: bool = False, prospect: Prospect | None = None
+    def dry_run_undo(
+        self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False, prospect: DryRunState | None = None
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The result that `undo` would have; raises the errors that it would raise.
 
         Args:
             prospect: the effects of earlier dry runs; those of this one are added.
         """
-        prospect = prospect or Prospect()
-        journals = which.locate([one for one in (yield from self.journals()) if one.identity not in prospect.undone])
+        prospect = prospect or DryRunState()
+        journals = which.locate(
+            [one for one in (yield from self.list_journals()) if one.identity not in prospect.undone]
+        )
         journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
-        return journal, (yield from self._rehearse_undo(journal, journals, prospect, force=force))
+        return journal, (yield from self._dry_run_undo(journal, journals, prospect, force=force))
 
-    def rehearse_resume(self, which: Which = ANY) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
+    def dry_run_resume(
+        self, which: MigrationSelector = ANY_MIGRATION
+    ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The migration that `resume` would continue; raises its errors, as far as they can be known."""
-        journals = yield from self.journals()
-        journal = _interrupted(journals, which)
+        journals = yield from self.list_journals()
+        journal = _find_interrupted(journals, which)
         if journal.stage is Stage.UNDOING:
-            return journal, (yield from self._rehearse_undo(journal, journals, Prospect(), force=False))
-        yield from resuming.rehearse(self._context(ignore, Tally()), (yield from self._read_fingerprints()), journal)
+            return journal, (yield from self._dry_run_undo(journal, journals, DryRunState(), force=False))
+        yield from resuming.check_resume(
+            self._make_context(ignore_progress, MigrationProgress()), (yield from self._read_fingerprints()), journal
+        )
         return journal, []
 
-    def rehearse_forget(self, which: Which = ANY, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
+    def dry_run_forget(
+        self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False
+    ) -> Flow[list[Journal[FileNote]]]:
         """The journals that `forget` would drop; raises the errors that it would raise."""
-        return _forgettable((yield from self.journals()), which, force=force)
+        return _select_forgettable((yield from self.list_journals()), which, force=force)
 
     # --- changing -------------------------------------------------------------------------------
 
     def migrate(
-        self, job: Job, tally: Tally, *, planned: OnPlan | None = None, progress: OnProgress = ignore
+        self,
+        job: MigrationJob,
+        job_progress: MigrationProgress,
+        *,
+        planned: OnPlan | None = None,
+        progress: OnProgress = ignore_progress,
     ) -> Flow[None]:
         """Plan the job and carry it out.
 
@@ -173,47 +190,54 @@ class Migrations:
             PlatformError: the store did not return what was written.
             DeadlineError: another process migrates, and did not end in time.
         """
-        journals = yield from self.hold()
-        ledger = self._ledger
+        journals = yield from self.acquire_lock()
+        writer = self._writer
         # the plan is made under the lock, so what it sees cannot be outdated by another migration
-        plan = yield from self._make(job, Fingerprints() if ledger is None else ledger.fingerprints)
-        tally.plan = plan
+        plan = yield from self._make_plan(job, Fingerprints() if writer is None else writer.fingerprints)
+        job_progress.plan = plan
         if planned is not None:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
-        transaction.check(plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice)
+        transaction.check_conflicts(
+            plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice
+        )
         if not plan.changes_something:
             return
-        context = self._context(progress, tally)
-        if ledger is None:
-            yield from transaction.unchanged(context, plan)
+        context = self._make_context(progress, job_progress)
+        if writer is None:
+            yield from transaction.require_unchanged(context, plan)
             yield from transaction.store_values(context, plan)
-            yield from transaction.write_beside(context, plan)
+            yield from transaction.write_side_files(context, plan)
             return
-        taken = yield from self._supersede(context, ledger, journals, plan)
-        tally.plan = plan = yield from _taking_over(plan, taken, ledger)
-        tally.journal = yield from transaction.carry_out(context, ledger, plan)
+        taken = yield from self._supersede(context, writer, journals, plan)
+        job_progress.plan = plan = yield from _take_over(plan, taken, writer)
+        job_progress.journal = yield from transaction.apply_plan(context, writer, plan)
         for journal in taken:
-            yield from ledger.drop(journal)
+            yield from writer.drop(journal)
 
     def resume(
-        self, which: Which = ANY, *, progress: OnProgress = ignore
+        self, which: MigrationSelector = ANY_MIGRATION, *, progress: OnProgress = ignore_progress
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """Continue the latest interrupted migration or undo; returns its journal and the undone items.
 
         Raises:
             NotFoundError: none was interrupted.
         """
-        journals = yield from self.hold()
-        journal = _interrupted(journals, which)
-        assert self._ledger is not None  # it has a journal
-        context = self._context(progress, Tally())
+        journals = yield from self.acquire_lock()
+        journal = _find_interrupted(journals, which)
+        assert self._writer is not None  # it has a journal
+        context = self._make_context(progress, MigrationProgress())
         if journal.stage is Stage.UNDOING:
-            return journal, (yield from undo(context, self._ledger, journal, journals, force=False))
-        return (yield from resuming.resume(context, self._ledger, journal)), []
+            return journal, (yield from undo(context, self._writer, journal, journals, force=False))
+        return (yield from resuming.resume(context, self._writer, journal)), []
 
     def undo(
-        self, which: Which = ANY, *, force: bool = False, spare_shared: bool = True, progress: OnProgress = ignore
+        self,
+        which: MigrationSelector = ANY_MIGRATION,
+        *,
+        force: bool = False,
+        spare_shared: bool = True,
+        progress: OnProgress = ignore_progress,
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """Undo the latest of these migrations; returns its journal and the outcome for each file and entry.
 
@@ -221,15 +245,15 @@ class Migrations:
             NotFoundError: there is none.
             ConflictError: see `undo.undo`.
         """
-        journals = which.locate((yield from self.hold()))
+        journals = which.locate((yield from self.acquire_lock()))
         journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
-        assert self._ledger is not None  # it has a journal
-        context = self._context(progress, Tally())
+        assert self._writer is not None  # it has a journal
+        context = self._make_context(progress, MigrationProgress())
         return journal, (
-            yield from undo(context, self._ledger, journal, journals, force=force, spare_shared=spare_shared)
+            yield from undo(context, self._writer, journal, journals, force=force, spare_shared=spare_shared)
         )
 
-    def forget(self, which: Which = ANY, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
+    def forget(self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
         """Delete the records of these migrations and the key that encrypted them; returns their journals.
 
         Drafts that an interrupted one left beside its files are tidied up.
@@ -238,28 +262,30 @@ class Migrations:
             NotFoundError: there is none of these, although there are others.
             ConflictError: one was interrupted, and ``force`` is false.
         """
-        forgotten = _forgettable((yield from self.hold()), which, force=force)
-        if self._ledger is not None:
+        forgotten = _select_forgettable((yield from self.acquire_lock()), which, force=force)
+        if self._writer is not None:
             for journal in forgotten:
                 if journal.unfinished:
-                    yield from settle(self._context(ignore, Tally()), self._ledger, journal)
-            yield from self._ledger.forget(forgotten)
+                    yield from clean_up_drafts(
+                        self._make_context(ignore_progress, MigrationProgress()), self._writer, journal
+                    )
+            yield from self._writer.drop_and_rekey(forgotten)
         return forgotten
 
-    def hold(self) -> Flow[list[Journal[FileNote]]]:
+    def acquire_lock(self) -> Flow[list[Journal[FileNote]]]:
         """Take the lock until `close`, and drop migrations that can no longer be undone; returns the others' journals.
 
         Raises:
             DeadlineError: another process migrates, and did not end in time.
         """
-        records = yield from self._look()
+        records = yield from self._open_records()
         if records is None:
             return []
-        if self._ledger is None:
-            self._ledger = yield from records.hold()
-            self._journals, self._prints = None, self._ledger.fingerprints
-            yield from self._ledger.sweep(self._now)  # first, so that damage in an expired record is no obstacle
-        return (yield from self._ledger.sweep(self._now, (yield from self.journals())))
+        if self._writer is None:
+            self._writer = yield from records.open_writer()
+            self._journals, self._fingerprints = None, self._writer.fingerprints
+            yield from self._writer.drop_expired(self._now)  # first, so that damage in an expired record is no obstacle
+        return (yield from self._writer.drop_expired(self._now, (yield from self.list_journals())))
 
     def close(self) -> None:
         """Let other processes migrate."""
@@ -267,42 +293,42 @@ class Migrations:
             self._fresh.close()
         if self._records is not None:
             self._records.close()
-        if self._ledger is not None:
-            self._ledger.close()
-        self._ledger = self._journals = self._prints = None
+        if self._writer is not None:
+            self._writer.close()
+        self._writer = self._journals = self._fingerprints = None
 
     # --- internals ------------------------------------------------------------------------------
 
-    def _look(self) -> Flow[Records[FileNote] | None]:
+    def _open_records(self) -> Flow[JournalReader[FileNote] | None]:
         """Open the records of the selected store; ``None`` if none are kept."""
         if self._fresh is None:
             store = yield from self._operations.serving(self._operations.terms())
             if self._recorded and isinstance(store, Lasting) and store.lasting:
-                self._records = Records.of(self._operations, notes.MIGRATIONS)
-                self._fresh = self._another(store.name)
+                self._records = JournalReader.of(self._operations, notes.MIGRATIONS)
+                self._fresh = self._open_store(store.name)
             else:
                 self._fresh = self._operations
         return self._records
 
     def _read_fingerprints(self) -> Flow[Fingerprints]:
-        records = yield from self._look()
-        if self._prints is None and records is not None:
-            self._prints = yield from records.fingerprints()
-        return self._prints or Fingerprints()
+        records = yield from self._open_records()
+        if self._fingerprints is None and records is not None:
+            self._fingerprints = yield from records.fingerprints()
+        return self._fingerprints or Fingerprints()
 
-    def _make(self, job: Job, prints: Fingerprints) -> Flow[MigrationPlan]:
-        if self._records is None and job.treatment is not Treatment.KEEP:
+    def _make_plan(self, job: MigrationJob, fingerprints: Fingerprints) -> Flow[MigrationPlan]:
+        if self._records is None and job.treatment is not FileTreatment.KEEP:
             raise ArgumentValueError(
                 f"cannot remove values from the files: the {self._operations.name} store is lost when this process "
                 f"exits",
                 hint="keep the values in the files (treatment=keep), or choose another store (FACTORYWAGER_STORE)",
             )
-        plan = yield from plans.make(
+        plan = yield from plans.make_plan(
             self._operations,
             job.service,
             job.chosen,
             job.treatment,
-            prints,
+            fingerprints,
             job.provider,
             declared=job.declared,
             follow=job.follow,
@@ -313,7 +339,7 @@ class Migrations:
     def _supersede(
         self,
         context: MigrationContext,
-        ledger: Ledger[FileNote],
+        writer: JournalWriter[FileNote],
         journals: Sequence[Journal[FileNote]],
         plan: MigrationPlan,
     ) -> Flow[list[Journal[FileNote]]]:
@@ -327,56 +353,57 @@ class Migrations:
         """
         taken = []
         moved = {(plan.service, name, step.fingerprint) for name, step in plan.moves.items()}
-        for journal in self._superseded(journals, plan):
-            done = yield from ledger.reach((yield from settle(context, ledger, journal)), Stage.DONE)
+        for journal in self._find_superseded(journals, plan):
+            done = yield from writer.reach((yield from clean_up_drafts(context, writer, journal)), Stage.DONE)
             entries = [(file.service, each) for file in done.items for each in file.entries]
             if all(each.state != "conflict" and (where, each.name, each.hash) in moved for where, each in entries):
                 taken.append(done)
         return taken
 
-    def _superseded(self, journals: Sequence[Journal[FileNote]], plan: MigrationPlan) -> list[Journal[FileNote]]:
+    def _find_superseded(self, journals: Sequence[Journal[FileNote]], plan: MigrationPlan) -> list[Journal[FileNote]]:
         """The interrupted migrations of the plan's files, none of which has changed a file.
 
         Raises:
             ConflictError: one has.
         """
         paths = {step.source.path for step in plan.steps if step.source.path is not None}
-        found = [one for one in journals if one.unfinished and not places(one).isdisjoint(paths)]
+        found = [one for one in journals if one.unfinished and not list_known_paths(one).isdisjoint(paths)]
         for journal in found:
-            refuse_interrupted(journal)
+            reject_interrupted(journal)
         return found
 
-    def _rehearse_undo(
-        self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], prospect: Prospect, *, force: bool
+    def _dry_run_undo(
+        self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], prospect: DryRunState, *, force: bool
     ) -> Flow[list[UndoneItem]]:
         assert self._records is not None  # it has a journal
-        prints = yield from self._read_fingerprints()
-        context = self._context(ignore, Tally())
-        return (yield from rehearse(context, self._records, prints, journal, journals, prospect, force=force))
+        fingerprints = yield from self._read_fingerprints()
+        context = self._make_context(ignore_progress, MigrationProgress())
+        return (yield from dry_run_undo(context, self._records, fingerprints, journal, journals, prospect, force=force))
 
-    def _context(self, progress: OnProgress, tally: Tally) -> MigrationContext:
-        assert self._fresh is not None  # `hold` came first
-        return MigrationContext(self._operations, self._fresh, self._now, progress, tally)
+    def _make_context(self, progress: OnProgress, job_progress: MigrationProgress) -> MigrationContext:
+        assert self._fresh is not None  # `acquire_lock` came first
+        return MigrationContext(self._operations, self._fresh, self._now, progress, job_progress)
 
 
-def _taking_over(
-    plan: MigrationPlan, taken: Sequence[Journal[FileNote]], ledger: Ledger[FileNote]
+def _take_over(
+    plan: MigrationPlan, taken: Sequence[Journal[FileNote]], writer: JournalWriter[FileNote]
 ) -> Flow[MigrationPlan]:
     """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
-    made = {each.name for one in taken for file in one.items for each in file.entries if each.state == "new"}
+    created = {each.name for one in taken for file in one.items for each in file.entries if each.state == "new"}
     steps = [
-        step._replace(state="new") if step.state == "unchanged" and step.name in made else step for step in plan.steps
+        step._replace(state="new") if step.state == "unchanged" and step.name in created else step
+        for step in plan.steps
     ]
     files = list(plan.beside)
     for one in reversed(taken):
-        for file in reversed((yield from notes.side_files(ledger.records, one))):
+        for file in reversed((yield from notes.read_side_files(writer.records, one))):
             following = next((each for each in files if each.path == file.path), None)
             if following is None or following.before == file.after:
                 files.insert(0, file)
     return plan._replace(steps=steps, beside=files)
 
 
-def refuse_interrupted(journal: Journal[FileNote]) -> None:
+def reject_interrupted(journal: Journal[FileNote]) -> None:
     """Reject files that an interrupted migration has begun to change.
 
     Raises:
@@ -386,7 +413,7 @@ def refuse_interrupted(journal: Journal[FileNote]) -> None:
     overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
     if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites:
         return
-    left = remaining_drafts(journal)
+    left = list_remaining_drafts(journal)
     beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
     raise ConflictError(
         f"an earlier migration of these files was interrupted{beside}; nothing was migrated",
@@ -394,12 +421,14 @@ def refuse_interrupted(journal: Journal[FileNote]) -> None:
     )
 
 
-def _interrupted(journals: Sequence[Journal[FileNote]], which: Which) -> Journal[FileNote]:
+def _find_interrupted(journals: Sequence[Journal[FileNote]], which: MigrationSelector) -> Journal[FileNote]:
     """The latest of these migrations that was interrupted."""
     return which.require([one for one in journals if one.unfinished], "no interrupted migration to resume")[-1]
 
 
-def _forgettable(journals: Sequence[Journal[FileNote]], which: Which, *, force: bool) -> list[Journal[FileNote]]:
+def _select_forgettable(
+    journals: Sequence[Journal[FileNote]], which: MigrationSelector, *, force: bool
+) -> list[Journal[FileNote]]:
     found = which.require(journals, "no migration to forget") if journals else []
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(

@@ -17,22 +17,22 @@ from ..transports.repositories import list_search_path
 from . import drafts, notes
 from .checkout import Checkout, is_below
 from .notes import FileNote
-from .plan import Treatment
-from .runs import is_of
+from .plan import FileTreatment
+from .runs import belongs_to_folder
 
 
 def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dict[str, Mapping[str, str]]:
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
-        paths = notes.paths(journal)
+        paths = notes.list_paths(journal)
         if all(map(os.path.lexists, paths)) or (home := checkout.find_home(journal.items[0].service)) is None:
             continue
         for old in _list_origins(journal):
             if old == home:
                 break
             move = _map_paths([*paths, *journal.items[0].manifests], old, home)
-            if _fits(journal, move):
+            if _matches_move(journal, move):
                 found[journal.identity] = move
                 break
     return found
@@ -46,12 +46,12 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
         folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
     def is_inside(journal: Journal[FileNote]) -> bool:
-        return any(is_below(path, folders[0]) for path in notes.paths(journal))
+        return any(is_below(path, folders[0]) for path in notes.list_paths(journal))
 
     def is_own(journal: Journal[FileNote]) -> bool:
         first = journal.items[0]
-        is_here = any(os.path.dirname(path) in folders for path in notes.paths(journal))  # the quick way
-        if is_here or any(is_of(journal, folder) for folder in folders):
+        is_here = any(os.path.dirname(path) in folders for path in notes.list_paths(journal))  # the quick way
+        if is_here or any(belongs_to_folder(journal, folder) for folder in folders):
             return True
         declared = any(os.path.dirname(path) in folders for path in first.manifests)
         return is_inside(journal) and (declared or checkout.find_home(first.service) in folders)
@@ -64,7 +64,7 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
 def _list_origins(journal: Journal[FileNote]) -> Iterator[str]:
     """The folders in which the project's manifest may have been, the likeliest first."""
     yield from sorted((os.path.dirname(path) for path in journal.items[0].manifests), key=len, reverse=True)
-    for path in sorted(notes.paths(journal)):
+    for path in sorted(notes.list_paths(journal)):
         yield from map(str, PurePath(path).parents)
 
 
@@ -81,20 +81,20 @@ def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
     return move
 
 
-def _fits(journal: Journal[FileNote], move: Mapping[str, str]) -> bool:
+def _matches_move(journal: Journal[FileNote], move: Mapping[str, str]) -> bool:
     """Whether the migration's files have left their old place, and look like its own at the new one."""
     files = [file for file in journal.items if file.path in move]
     if any(os.path.lexists(file.path or "") for file in files):
         return False
-    return any(_has_marks(journal, file, move[file.path or ""]) for file in files)
+    return any(_looks_migrated(journal, file, move[file.path or ""]) for file in files)
 
 
-def _has_marks(journal: Journal[FileNote], file: FileNote, path: str) -> bool:
+def _looks_migrated(journal: Journal[FileNote], file: FileNote, path: str) -> bool:
     try:
         raw = drafts.read(path)
     except FactoryWagerError:
         return False
-    if raw is None or journal.unfinished or file.after is None or file.treatment is not Treatment.REPLACE:
+    if raw is None or journal.unfinished or file.after is None or file.treatment is not FileTreatment.REPLACE:
         return raw is not None
     lines = index_lines(raw.decode("utf-8-sig", "replace"))
     return b"fw://" in raw or any(lines[each.key].form != "value" for each in file.entries if each.key in lines)

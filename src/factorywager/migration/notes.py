@@ -9,18 +9,18 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..ledger.journal import Codec, Journal
-from ..ledger.records import EarlierRoom, Room
+from ..ledger.records import JournalKind, LegacyJournalKind
 from ..model.stored_format import StoredFormat
 from ..project import value_files
 from ..project.manifest_file import ManifestChange
 from ..transports.files.exchange import Permissions
-from ..transports.files.reading import status_of
+from ..transports.files.reading import stat_file
 from . import drafts
-from .plan import MigrationPlan, Treatment
+from .plan import FileTreatment, MigrationPlan
 
 if TYPE_CHECKING:
     from ..flow import Flow
-    from ..ledger.records import EarlierRecords, Records
+    from ..ledger.records import JournalReader, LegacyRecords
     from ..stores.vault.store import VaultStore
 
 
@@ -70,7 +70,7 @@ class FileNote(NamedTuple):
     path: str | None
     format: str | None
     service: str
-    treatment: Treatment
+    treatment: FileTreatment
     before: str
     after: str | None
     mode: int | None
@@ -109,32 +109,33 @@ def _decode(document: dict[str, Any]) -> FileNote:
     entries = tuple(EntryNote(**entry) for entry in document["entries"])
     document.setdefault("begun", document["after"] is not None)  # not in records of earlier versions
     owner = document.get("owner")
-    known = {"treatment": Treatment(document["treatment"]), "owner": None if owner is None else tuple(owner)}
+    known = {"treatment": FileTreatment(document["treatment"]), "owner": None if owner is None else tuple(owner)}
     return FileNote(**document | known | {"entries": entries})
 
 
-def _earlier(vault: VaultStore) -> EarlierRecords:
+def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
     from .earlier_records import MigrationRecords
 
     return MigrationRecords(vault)
 
 
 FORMAT: Final = StoredFormat("the migration record", 1)
-EARLIER: Final = "migrations"
+LEGACY_SERVICE: Final = "migrations"
 """The service of all records of version 1.3.8 in the records' vault."""
 
-MIGRATIONS: Final = Room(
+MIGRATIONS: Final = JournalKind(
     "migrations",
     "migration",
     Codec(FORMAT, _encode, _decode),
-    EarlierRoom(EARLIER, _earlier),
-    moved=lambda note, way: note._replace(
-        path=None if note.path is None else way(note.path), given=None if note.given is None else way(note.given)
+    LegacyJournalKind(LEGACY_SERVICE, _open_legacy_records),
+    moved=lambda note, relocate: note._replace(
+        path=None if note.path is None else relocate(note.path),
+        given=None if note.given is None else relocate(note.given),
     ),
 )
 
 
-def notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileNote]:
+def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileNote]:
     """A plan's files.
 
     Args:
@@ -148,8 +149,8 @@ def notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[File
             note = EntryNote(step.found.key, step.name, step.state, step.fingerprint, expires)
             entries[id(step.source)].append(note)
     after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}
-    prints = plan.fingerprints
-    nobody = Permissions(0o600)
+    fingerprints = plan.fingerprints
+    unknown_owner = Permissions(0o600)
     return [
         FileNote(
             source.given,
@@ -157,22 +158,22 @@ def notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[File
             None if source.format is None else source.format.name,
             plan.service,
             plan.treatment,
-            prints.of("file", source.raw),
-            prints.of("file", after[source.path]) if source.path in after else None,
+            fingerprints.of("file", source.raw),
+            fingerprints.of("file", after[source.path]) if source.path in after else None,
             accesses[source.path].mode if source.path else None,
             tuple(entries[each]),
-            owner=_owner(accesses.get(source.path or "", nobody)),
+            owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
             provider=plan.provider,
         )
         for each, source in sources.items()
     ]
 
 
-def _owner(access: Permissions) -> tuple[int, int] | None:
+def _get_owner(access: Permissions) -> tuple[int, int] | None:
     return None if access.uid is None or access.gid is None else (access.uid, access.gid)
 
 
-def accesses(plan: MigrationPlan) -> dict[str, Permissions]:
+def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
     """The permissions of a plan's files, by path; looks at the files.
 
     Raises:
@@ -180,18 +181,18 @@ def accesses(plan: MigrationPlan) -> dict[str, Permissions]:
         NotFoundError, AccessDeniedError, PlatformError: a file cannot be examined.
     """
     for rewrite in plan.rewrites:
-        drafts.examine(rewrite.path)
+        drafts.stat_for_rewrite(rewrite.path)
     paths = {step.source.path for step in plan.steps if step.source.path is not None}
-    found = {path: status_of(path, value_files.KIND.failures) for path in paths}
+    found = {path: stat_file(path, value_files.KIND.failures) for path in paths}
     return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}
 
 
-def show_folder(files: Sequence[FileNote]) -> bool:
+def names_imply_folder(files: Sequence[FileNote]) -> bool:
     """Whether a migration's files were all named from the folder in which it was begun."""
     return all(file.path is not None and not os.path.isabs(file.given or "") for file in files)
 
 
-def paths(journal: Journal[FileNote]) -> set[str]:
+def list_paths(journal: Journal[FileNote]) -> set[str]:
     """The files of a migration."""
     return {file.path for file in journal.items if file.path is not None}
 
@@ -200,63 +201,67 @@ FOLDER_NAME: Final = "folder"
 """The name under which a journal keeps `FileNote.folder`."""
 
 
-BESIDE_NAME: Final = "beside"
-"""The name under which a journal keeps the files that the migration writes beside its own; see `encoded`."""
+SIDE_FILES_NAME: Final = "beside"
+"""The name under which a journal keeps the files that the migration writes beside its own; see `encode_side_files`."""
 
 
 DECLARED_NAME: Final = "declared"
 """The name under which a journal keeps `MigrationPlan.declared`, with spaces between the variables."""
 
 
-def read_kept(records: Records[FileNote], journal: Journal[FileNote], name: str) -> Flow[bytes | None]:
+def read_attachment(records: JournalReader[FileNote], journal: Journal[FileNote], name: str) -> Flow[bytes | None]:
     """The bytes that a journal keeps under a name."""
-    kept = yield from records.kept(journal, name)
-    if kept is None:
+    attachment = yield from records.read_saved(journal, name)
+    if attachment is None:
         return None
-    with kept.lease() as view:
+    with attachment.lease() as view:
         raw = bytes(view)
-    kept.wipe()
+    attachment.wipe()
     return raw
 
 
-def declared(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[frozenset[str]]:
+def read_declared(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[frozenset[str]]:
     """`MigrationPlan.declared` of a migration."""
-    kept = yield from records.kept(journal, DECLARED_NAME)
-    if kept is None:
+    attachment = yield from records.read_saved(journal, DECLARED_NAME)
+    if attachment is None:
         return frozenset()
-    with kept.lease() as view:
+    with attachment.lease() as view:
         return frozenset(bytes(view).decode().split())
 
 
-def side_files(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[list[ManifestChange]]:
+def read_side_files(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[list[ManifestChange]]:
     """The files that a migration writes beside its own."""
-    kept = yield from records.kept(journal, BESIDE_NAME)
-    if kept is None:
+    attachment = yield from records.read_saved(journal, SIDE_FILES_NAME)
+    if attachment is None:
         return []
-    way = yield from records.moving(journal)
+    relocate = yield from records.read_relocation(journal)
     moved = dict(journal.items[0].moved)
-    with kept.lease() as view:
-        return [file._replace(path=moved.get(path := way(file.path), path)) for file in decoded(bytes(view))]
+    with attachment.lease() as view:
+        return [
+            file._replace(path=moved.get(path := relocate(file.path), path)) for file in decode_side_files(bytes(view))
+        ]
 
 
-def encoded(files: Sequence[ManifestChange]) -> bytes:
+def encode_side_files(files: Sequence[ManifestChange]) -> bytes:
     """The files that a migration writes beside its own, as its journal keeps them."""
-    return json.dumps([[each.path, _text(each.before), _text(each.after), each.private] for each in files]).encode()
+    return json.dumps(
+        [[each.path, _to_text(each.before), _to_text(each.after), each.private] for each in files]
+    ).encode()
 
 
-def decoded(raw: bytes) -> list[ManifestChange]:
-    """The files that `encoded` wrote."""
+def decode_side_files(raw: bytes) -> list[ManifestChange]:
+    """The files that `encode_side_files` wrote."""
     return [
-        ManifestChange(path, None if before is None else _bytes(before), _bytes(after), private)
+        ManifestChange(path, None if before is None else _to_bytes(before), _to_bytes(after), private)
         for path, before, after, private in json.loads(raw)
     ]
 
 
-def _text(raw: bytes | None) -> str | None:
+def _to_text(raw: bytes | None) -> str | None:
     return None if raw is None else raw.decode("utf-8", "surrogateescape")
 
 
-def _bytes(text: str) -> bytes:
+def _to_bytes(text: str) -> bytes:
     return text.encode("utf-8", "surrogateescape")
 
 

@@ -10,7 +10,7 @@ from .notes import FileNote
 from .plan import MigrationPlan
 
 
-def find_foreign(plan: MigrationPlan, journals: Sequence[Journal[FileNote]]) -> list[str]:
+def find_entries_of_other_folders(plan: MigrationPlan, journals: Sequence[Journal[FileNote]]) -> list[str]:
     """The variables whose entries hold a different value, and that a recorded migration of another folder uses."""
     folders = {os.path.dirname(step.source.path) for step in plan.steps if step.source.path is not None}
     files = (file for journal in journals for file in journal.items if file.service == plan.service and file.path)

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError, CorruptError
 from ..flow import Flow
-from ..formats.found import Found, Slot, rewritten
+from ..formats.found import FoundValue, Slot, rewrite_values
 from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
-from ..model.reference import is_reference, parse, written
+from ..model.reference import format_reference, is_reference, parse
 from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations
@@ -27,10 +27,10 @@ from .selection import ChosenValue
 if TYPE_CHECKING:
     from datetime import datetime
 
-_LINE_END: Final = re.compile(rb"\r\n?|\n")
+_NEWLINE: Final = re.compile(rb"\r\n?|\n")
 
 
-class Treatment(StrEnum):
+class FileTreatment(StrEnum):
     """What happens to the migrated values in their files."""
 
     KEEP = "keep"
@@ -51,7 +51,7 @@ class MigrationStep(NamedTuple):
     """
 
     source: ValueFile
-    found: Found
+    found: FoundValue
     name: str
     value: Secret
     state: Literal["new", "unchanged", "conflict", "empty", "reference"]
@@ -71,7 +71,7 @@ class MigrationStep(NamedTuple):
         return self.writes or self.state == "unchanged"
 
 
-class Rewrite(NamedTuple):
+class FileRewrite(NamedTuple):
     """A file, and its new content."""
 
     source: ValueFile
@@ -79,7 +79,7 @@ class Rewrite(NamedTuple):
     after: bytes
 
 
-class Edit(NamedTuple):
+class PrecomputedEdit(NamedTuple):
     """The new contents of a migration's files, if the caller computes them itself, as `import` does.
 
     Values are stored as the caller gives them, and need not be in the files.
@@ -109,14 +109,14 @@ class MigrationPlan(NamedTuple):
     """
 
     service: str
-    treatment: Treatment
+    treatment: FileTreatment
     steps: Sequence[MigrationStep]
-    rewrites: Sequence[Rewrite]
+    rewrites: Sequence[FileRewrite]
     fingerprints: Fingerprints
     provider: str | None = None
     declared: frozenset[str] = frozenset()
     beside: Sequence[ManifestChange] = ()
-    edit: Edit | None = None
+    edit: PrecomputedEdit | None = None
 
     @property
     def references(self) -> list[ValueFile]:
@@ -126,7 +126,7 @@ class MigrationPlan(NamedTuple):
 
     def _is_comment(self, step: MigrationStep) -> bool:
         is_dotenv = step.source.format is not None and step.source.format.name == "dotenv"
-        return is_dotenv and self.treatment is Treatment.REPLACE and step.found.key in self.declared
+        return is_dotenv and self.treatment is FileTreatment.REPLACE and step.found.key in self.declared
 
     @property
     def writes(self) -> dict[str, MigrationStep]:
@@ -159,17 +159,17 @@ class MigrationPlan(NamedTuple):
         return bool(self.writes or self.rewrites or self.beside)
 
 
-def make(
+def make_plan(
     operations: Operations,
     service: str,
     chosen: Sequence[ChosenValue],
-    treatment: Treatment,
+    treatment: FileTreatment,
     fingerprints: Fingerprints,
     provider: str | None = None,
     *,
     declared: frozenset[str] = frozenset(),
     follow: bool = False,
-    edit: Edit | None = None,
+    edit: PrecomputedEdit | None = None,
 ) -> Flow[MigrationPlan]:
     """Compare the values with the store's entries, and plan a step for each.
 
@@ -183,43 +183,45 @@ def make(
     """
     relinked = frozenset() if edit is None else edit.relinked
     names = dict.fromkeys(one.name for one in chosen if (one.source.path, one.found.key) not in relinked)
-    held = yield from operations.stored().get_readable(service, list(names))
-    lost, held.unreadable = held.unreadable, {}
+    stored = yield from operations.stored().get_readable(service, list(names))
+    lost, stored.unreadable = stored.unreadable, {}
     for error in lost.values():
         if not error.message.startswith("the value was lost"):  # any other damage may be repairable
             raise error
-    protected = {name for name, stored in held.items() if is_protected(stored)}
+    protected = {name for name, stored in stored.items() if is_protected(stored)}
     for name in protected if operations.unlocker.keys else ():
-        held[name] = yield from operations.decrypt(Ref(service, name), held[name])
+        stored[name] = yield from operations.decrypt(Ref(service, name), stored[name])
     steps = []
     for one in chosen:
         if (one.source.path, one.found.key) in relinked:
             steps.append(MigrationStep(*one, Secret(b""), "reference", ""))
             continue
-        value = _encode_value(one.found) if edit else (yield from value_of(operations, one.found, follow=follow))
-        step = _step(one, value, held.get(one.name), fingerprints)
+        value = (
+            _encode_value(one.found) if edit else (yield from read_value_to_store(operations, one.found, follow=follow))
+        )
+        step = _build_step(one, value, stored.get(one.name), fingerprints)
         steps.append(step._replace(is_protected=one.name in protected, is_lost=one.name in lost))
-    for secret in held.values():
+    for secret in stored.values():
         secret.wipe()
-    return planned(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
+    return build_plan_from_steps(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
 
 
-def planned(
+def build_plan_from_steps(
     service: str,
-    treatment: Treatment,
+    treatment: FileTreatment,
     steps: Sequence[MigrationStep],
     fingerprints: Fingerprints,
     provider: str | None,
     *,
     declared: frozenset[str] = frozenset(),
-    edit: Edit | None = None,
+    edit: PrecomputedEdit | None = None,
 ) -> MigrationPlan:
-    """The plan of these steps.  See `make` for its errors."""
+    """The plan of these steps.  See `make_plan` for its errors."""
     plan = MigrationPlan(service, treatment, steps, (), fingerprints, provider, declared, edit=edit)
-    return plan._replace(rewrites=_rewrites(plan) if edit is None else _list_edited(steps, edit))
+    return plan._replace(rewrites=_build_rewrites(plan) if edit is None else _list_edited(steps, edit))
 
 
-def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secret | None]:
+def read_value_to_store(operations: Operations, found: FoundValue, *, follow: bool) -> Flow[Secret | None]:
     """The value that goes; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
 
     Raises:
@@ -236,14 +238,16 @@ def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secr
     return None
 
 
-def _encode_value(found: Found) -> Secret:
+def _encode_value(found: FoundValue) -> Secret:
     try:
         return Secret(found.value.encode())
     except UnicodeEncodeError:
         raise CorruptError(f"the value of {found.key} is not valid UTF-8; nothing was migrated") from None
 
 
-def _step(one: ChosenValue, value: Secret | None, held: Secret | None, fingerprints: Fingerprints) -> MigrationStep:
+def _build_step(
+    one: ChosenValue, value: Secret | None, stored: Secret | None, fingerprints: Fingerprints
+) -> MigrationStep:
     source, found, name = one
     state: Literal["new", "unchanged", "conflict", "empty", "reference"]
     if value is None:
@@ -251,30 +255,30 @@ def _step(one: ChosenValue, value: Secret | None, held: Secret | None, fingerpri
         state, value = "reference", Secret(found.value.encode(errors="surrogatepass"))
     elif value.empty:
         state = "empty"
-    elif held is None:
+    elif stored is None:
         state = "new"
     else:
-        state = "unchanged" if held == value else "conflict"
-    expires = held.expires if held is not None and state == "conflict" else None
+        state = "unchanged" if stored == value else "conflict"
+    expires = stored.expires if stored is not None and state == "conflict" else None
     return MigrationStep(source, found, name, value, state, fingerprints.of_value(value), expires)
 
 
-def _list_edited(steps: Sequence[MigrationStep], edit: Edit) -> list[Rewrite]:
+def _list_edited(steps: Sequence[MigrationStep], edit: PrecomputedEdit) -> list[FileRewrite]:
     """The files that an edit changes."""
     sources = {step.source.path: step.source for step in steps}
     assert edit.contents.keys() <= sources.keys()  # the journal has only the files of the steps
     return [
-        Rewrite(source, path, edit.contents[path])
+        FileRewrite(source, path, edit.contents[path])
         for path, source in sources.items()
         if path is not None and edit.contents.get(path, source.raw) != source.raw
     ]
 
 
-def _rewrites(plan: MigrationPlan) -> list[Rewrite]:
+def _build_rewrites(plan: MigrationPlan) -> list[FileRewrite]:
     """The files that change, with their new content."""
-    if plan.treatment is Treatment.KEEP:
+    if plan.treatment is FileTreatment.KEEP:
         return []
-    made: list[Rewrite] = []
+    results: list[FileRewrite] = []
     for path in dict.fromkeys(step.source.path for step in plan.steps if step.moves):
         own = [step for step in plan.steps if step.moves and step.source.path == path]
         source = own[0].source
@@ -283,22 +287,24 @@ def _rewrites(plan: MigrationPlan) -> list[Rewrite]:
                 f"cannot remove values from {source.given or 'the environment'}",
                 hint="copy the values without removing them (treatment=keep)",
             )
-        texts = {step.found.key: _text(plan, step) for step in own}
+        texts = {step.found.key: _format_replacement(plan, step) for step in own}
         commented = frozenset(step.found.key for step in own if plan._is_comment(step))
-        made.append(Rewrite(source, path, _after(source, texts, commented=commented)))
-    return made
+        results.append(FileRewrite(source, path, _rewrite_file(source, texts, commented=commented)))
+    return results
 
 
-def _text(plan: MigrationPlan, step: MigrationStep) -> str:
+def _format_replacement(plan: MigrationPlan, step: MigrationStep) -> str:
     if not step.found.places:
         raise ArgumentValueError(
             f"{step.source.given}: cannot remove {step.found.key} from this file",
             hint=f"skip it (without={quote_argument(step.found.key)}), or keep all values in the file (treatment=keep)",
         )
-    return written(Ref(plan.service, step.name), plan.provider) if plan.treatment is Treatment.REPLACE else ""
+    return (
+        format_reference(Ref(plan.service, step.name), plan.provider) if plan.treatment is FileTreatment.REPLACE else ""
+    )
 
 
-def _after(source: ValueFile, texts: Mapping[str, str], *, commented: frozenset[str]) -> bytes:
+def _rewrite_file(source: ValueFile, texts: Mapping[str, str], *, commented: frozenset[str]) -> bytes:
     """The file with these texts in place of the values.  It is read again to check the new values.
 
     Args:
@@ -307,8 +313,8 @@ def _after(source: ValueFile, texts: Mapping[str, str], *, commented: frozenset[
     assert source.format is not None  # only the environment has none
     by_key = source.by_key()
     changes = [(by_key[key], text) for key, text in texts.items()]
-    after = rewritten(
-        source.raw, [*changes, *_comments(source.raw, [by_key[key] for key in texts if key in commented])]
+    after = rewrite_values(
+        source.raw, [*changes, *_plan_comments(source.raw, [by_key[key] for key in texts if key in commented])]
     )
     texts = {key: "" if key in commented else text for key, text in texts.items()}
     values = source.format.read_values(after, source.given or "", os.environ)
@@ -321,17 +327,17 @@ def _after(source: ValueFile, texts: Mapping[str, str], *, commented: frozenset[
     return after
 
 
-def _comments(raw: bytes, founds: Sequence[Found]) -> list[tuple[Found, str]]:
+def _plan_comments(raw: bytes, values: Sequence[FoundValue]) -> list[tuple[FoundValue, str]]:
     """The changes that put a ``#`` before the lines on which these values begin.
 
     Other lines of the same variable would count from then on: they become comments, too, with all that is in them.
     """
-    made = []
-    starts = [0, *(end.end() for end in _LINE_END.finditer(raw))]
-    for found in founds:
+    results = []
+    starts = [0, *(end.end() for end in _NEWLINE.finditer(raw))]
+    for found in values:
         begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.other_places)]
         for place in found.other_places:
-            begins += [end.end() for end in _LINE_END.finditer(raw, place.begin, place.end)]
+            begins += [end.end() for end in _NEWLINE.finditer(raw, place.begin, place.end)]
         at = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
-        made.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in at)), "# "))
-    return made
+        results.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in at)), "# "))
+    return results

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..model import Ref
 
 
-def warn_of_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
+def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
     """Warn of each file in which a migration has put a reference to an entry that is about to go.
 
     Args:
@@ -33,11 +33,13 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
     Args:
         besides: the files that are no others.
     """
-    from .file_references import file_references
+    from .file_references import find_file_references
 
     for ref in refs:
         with suppress(FactoryWagerError):
-            others = [file for file, _ in session.run(file_references(session.operations, ref)) if file not in besides]
+            others = [
+                file for file, _ in session.run(find_file_references(session.operations, ref)) if file not in besides
+            ]
             if others:
                 session.output.warning(
                     f"{others[0]} also refers to {ref}; to use a different value here, give the variable another "
@@ -46,10 +48,10 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
 
 
 def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> None:
-    from .file_references import file_references
+    from .file_references import find_file_references
 
     try:
-        found = session.run(file_references(session.operations, ref))
+        found = session.run(find_file_references(session.operations, ref))
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
         session.output.warning(f"could not check whether any files refer to {ref}: {error}")
         return
@@ -62,10 +64,10 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
                 session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
             continue
         if _is_imported(session, file):
-            back = f"to restore the file, undo the project's imports with `fw import --undo --all{store}`"
+            advice = f"to restore the file, undo the project's imports with `fw import --undo --all{store}`"
         else:
-            back = f"to restore the file, undo the whole migration with `fw migrate --undo --run {run[-8:]}{store}`"
-        session.output.warning(f"{file} refers to {ref}; {back}{' (not possible after a purge)' if purging else ''}")
+            advice = f"to restore the file, undo the whole migration with `fw migrate --undo --run {run[-8:]}{store}`"
+        session.output.warning(f"{file} refers to {ref}; {advice}{' (not possible after a purge)' if purging else ''}")
 
 
 def _is_imported(session: Session, file: str) -> bool:

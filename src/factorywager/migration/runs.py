@@ -12,10 +12,10 @@ from . import notes
 from .kept import apply_move
 from .notes import FileNote
 
-_SHORTEST = 4  # characters that may abbreviate an id
+_MIN_ID_LENGTH = 4  # characters that may abbreviate an id
 
 
-class Which(NamedTuple):
+class MigrationSelector(NamedTuple):
     """A selection of migrations.
 
     Attributes:
@@ -41,7 +41,7 @@ class Which(NamedTuple):
         """All these journals, with their files where they are now."""
         return [apply_move(one, (self.moves or {}).get(one.identity, {})) for one in journals]
 
-    def of(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
+    def select(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
         """Those of these journals, in the same order.
 
         Raises:
@@ -54,25 +54,25 @@ class Which(NamedTuple):
         if not self.files:
             if self.folder is None:
                 return found
-            own = [one for one in found if is_of(one, self.folder)]
+            own = [one for one in found if belongs_to_folder(one, self.folder)]
             own = own or [one for one in found if one.items[0].folder == self.folder]
             return own or [one for one in found if one.identity in self.around]
         paths = {os.path.realpath(file): file for file in self.files}
-        absent = [file for path, file in paths.items() if not any(path in places(one) for one in found)]
+        absent = [file for path, file in paths.items() if not any(path in list_known_paths(one) for one in found)]
         if absent:
             raise NotFoundError(
                 f"no migration found for {', '.join(absent)}",
                 hint="run `fw migrate --list` to see all migrations",
             )
-        return [one for one in found if not places(one).isdisjoint(paths)]
+        return [one for one in found if not list_known_paths(one).isdisjoint(paths)]
 
     def require(self, journals: Sequence[Journal[FileNote]], absent: str) -> list[Journal[FileNote]]:
-        """Those that `of` returns; raises `NotFoundError` if there are none.
+        """Those that `select` returns; raises `NotFoundError` if there are none.
 
         Args:
             absent: the error's message.
         """
-        found = self.of(journals)
+        found = self.select(journals)
         if found:
             return found
         if not journals:
@@ -90,7 +90,7 @@ class Which(NamedTuple):
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
         found = [one for one in journals if run == one.identity]
-        if not found and len(run) >= _SHORTEST:
+        if not found and len(run) >= _MIN_ID_LENGTH:
             found = [one for one in journals if one.identity.endswith(run) or one.identity.startswith(run)]
         if not found:
             raise NotFoundError(f"migration not found: {run}", hint="run `fw migrate --list` to see the IDs")
@@ -101,13 +101,13 @@ class Which(NamedTuple):
         return found[0]
 
 
-def places(journal: Journal[FileNote]) -> set[str]:
+def list_known_paths(journal: Journal[FileNote]) -> set[str]:
     """The files of a migration, by the paths that it used, and by those to which links lead now."""
-    paths = notes.paths(journal)
+    paths = notes.list_paths(journal)
     return paths | {os.path.realpath(path) for path in paths}
 
 
-def is_of(journal: Journal[FileNote], folder: str) -> bool:
+def belongs_to_folder(journal: Journal[FileNote], folder: str) -> bool:
     """Whether a migration is of files in this folder, or of files that a name from this folder leads to.
 
     Args:
@@ -125,7 +125,7 @@ def is_of(journal: Journal[FileNote], folder: str) -> bool:
     )
 
 
-def here() -> str:
+def get_real_cwd() -> str:
     """This folder; empty if it is gone."""
     try:
         return os.path.realpath(os.getcwd())
@@ -133,4 +133,4 @@ def here() -> str:
         return ""
 
 
-ANY = Which()
+ANY_MIGRATION = MigrationSelector()

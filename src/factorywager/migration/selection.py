@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 from ..detection.common_words import is_ordinary
 from ..errors import ArgumentValueError, BestPracticeWarning, ConflictError, CorruptError, NotFoundError, warn
 from ..flow import Flow
-from ..formats.classification import PLACEHOLDER, Judgement, judged
+from ..formats.classification import PLACEHOLDER, Judgement, judge_found_value
 from ..formats.document import OTHERS_STAY
-from ..formats.found import Found, ValueOrigin
+from ..formats.found import FoundValue, ValueOrigin
 from ..model import standard_names
 from ..model.op_references import OP_UNRESOLVED, has_op_reference
 from ..model.reference import is_reference, parse
@@ -25,14 +25,16 @@ from ..project import other_names
 from ..project.dotenv.file_names import is_example
 from ..project.value_files import ValueFile
 from .earlier_entries import find_earlier_entries
-from .unparsed import unparsed_secrets
+from .unparsed import find_unparsed_secrets
 
-_SHORTEST: Final = 8  # characters of a value that is in another one not by chance
-_MOST: Final = 200  # values that are searched for in the others; a longer list is no program's configuration
-STRAY: Final = "contains a secret in a comment, command, name or part of a value, which cannot be migrated"
+_MIN_VALUE_LENGTH: Final = 8  # characters of a value that is in another one not by chance
+_MAX_SEARCHED_VALUES: Final = (
+    200  # values that are searched for in the others; a longer list is no program's configuration
+)
+STRAY_SECRET: Final = "contains a secret in a comment, command, name or part of a value, which cannot be migrated"  # noqa: S105
 
 
-class Selection(NamedTuple):
+class MigrationSelection(NamedTuple):
     """Which variables the user wants to migrate.
 
     Attributes:
@@ -54,7 +56,7 @@ class Selection(NamedTuple):
     references: bool = False
 
 
-class Proposal(NamedTuple):
+class SkippedValue(NamedTuple):
     """One value that stays where it is.
 
     Attributes:
@@ -67,7 +69,7 @@ class Proposal(NamedTuple):
     """
 
     source: ValueFile
-    found: Found
+    found: FoundValue
     reason: str | None
     why: str
     fixed: bool
@@ -77,11 +79,11 @@ class ChosenValue(NamedTuple):
     """One value to migrate, and the entry that it goes to."""
 
     source: ValueFile
-    found: Found
+    found: FoundValue
     name: str
 
 
-def sources_of(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
+def list_sources(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
     """The files of these values, each once.
 
     .. versionadded:: 1.4
@@ -89,7 +91,7 @@ def sources_of(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
     return list({id(one.source): one.source for one in chosen}.values())
 
 
-def select(sources: Sequence[ValueFile], selection: Selection, service: str) -> list[ChosenValue]:
+def select_values(sources: Sequence[ValueFile], selection: MigrationSelection, service: str) -> list[ChosenValue]:
     """Return the values to migrate, with their entries in a service.
 
     Raises:
@@ -98,11 +100,13 @@ def select(sources: Sequence[ValueFile], selection: Selection, service: str) -> 
     """
     _check_names(sources, selection)
     chosen = [
-        ChosenValue(source, found, name) for source in sources for found, name in _going(source, selection, service)
+        ChosenValue(source, found, name)
+        for source in sources
+        for found, name in _list_selected(source, selection, service)
     ]
     if selection.secrets and selection.only is None:
-        chosen += _around(sources, selection._replace(secrets=False), service, chosen)
-    chosen = _separated(chosen, {*selection.names, *selection.entries})
+        chosen += _select_containing(sources, selection._replace(secrets=False), service, chosen)
+    chosen = _separate_clashing_entries(chosen, {*selection.names, *selection.entries})
     owners: dict[str, ChosenValue] = {}
     clashes: dict[tuple[str, str], tuple[ChosenValue, ChosenValue]] = {}
     for one in chosen:
@@ -110,11 +114,11 @@ def select(sources: Sequence[ValueFile], selection: Selection, service: str) -> 
         if (first.found.key, first.found.value) != (one.found.key, one.found.value):
             clashes.setdefault((first.found.key, one.found.key), (first, one))
     if clashes:
-        raise _clash(list(clashes.values()), declared=selection.references)
+        raise _build_clash_error(list(clashes.values()), declared=selection.references)
     return chosen
 
 
-def settled(
+def reuse_earlier_entries(
     operations: Operations, service: str, chosen: Sequence[ChosenValue], named: Container[str]
 ) -> Flow[list[ChosenValue]]:
     """The same values; one that an earlier migration stored under another name goes there again.
@@ -127,7 +131,7 @@ def settled(
     variables = [
         one.found.key for one in chosen if one.found.key not in named and not (one.found.owner or one.found.title)
     ]
-    names = yield from other_names.named_then(operations, service, variables)
+    names = yield from other_names.find_legacy_names(operations, service, variables)
     titled = {one.name: one.found for one in chosen if one.found.title and one.found.key not in named}
     earlier = yield from find_earlier_entries(operations, service, titled, {one.name for one in chosen})
     chosen = [one._replace(name=earlier.get(one.name, one.name)) for one in chosen]
@@ -136,62 +140,62 @@ def settled(
     return [one._replace(name=names.get(one.found.key, one.name)) for one in chosen]
 
 
-def propose(sources: Sequence[ValueFile], chosen: Sequence[ChosenValue]) -> list[Proposal]:
+def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenValue]) -> list[SkippedValue]:
     """Return the values that are not migrated, and why some look like secrets, so that the user can decide."""
     taken = {(id(one.source), one.found.key) for one in chosen}
-    made: list[Proposal] = []
-    distinct = _distinct(chosen)
+    results: list[SkippedValue] = []
+    distinct = _list_distinctive_values(chosen)
     for source in sources:
         for found in source.found:
-            goes, refers = (id(source), found.key) in taken, is_reference(found.value)
-            if found.value and not goes and not refers:
-                made.append(_proposal(source, found, distinct))
-            reasons = [looks_like(source, found._replace(value=other)) for other in found.others]
+            is_selected, refers = (id(source), found.key) in taken, is_reference(found.value)
+            if found.value and not is_selected and not refers:
+                results.append(_describe_skipped(source, found, distinct))
+            reasons = [find_secret_reason(source, found._replace(value=other)) for other in found.others]
             reason = next(filter(None, reasons), None)
-            if reason is not None or (reasons and refers and not goes):
-                made.append(Proposal(source, found, reason, OTHERS_STAY, fixed=True))
+            if reason is not None or (reasons and refers and not is_selected):
+                results.append(SkippedValue(source, found, reason, OTHERS_STAY, fixed=True))
         if not is_example(source.given or ""):
-            lines = ((Found(f"line {line}", "", line), reason) for line, reason in unparsed_secrets(source))
-            made += [Proposal(source, found, reason, STRAY, fixed=True) for found, reason in lines]
-    return made
+            lines = ((FoundValue(f"line {line}", "", line), reason) for line, reason in find_unparsed_secrets(source))
+            results += [SkippedValue(source, found, reason, STRAY_SECRET, fixed=True) for found, reason in lines]
+    return results
 
 
-def looks_like(source: ValueFile, found: Found) -> str | None:
+def find_secret_reason(source: ValueFile, found: FoundValue) -> str | None:
     """The reason why a value looks like a secret; ``None`` if it does not."""
-    suspicion = judgement_of(source, found).suspicion
+    suspicion = classify_value(source, found).suspicion
     return None if suspicion is None else suspicion.reason
 
 
-def judgement_of(source: ValueFile, found: Found) -> Judgement:
+def classify_value(source: ValueFile, found: FoundValue) -> Judgement:
     """The classification of a file's value.
 
     .. versionadded:: 1.4
     """
-    judgement = judged(found, example=is_example(source.given or ""))
+    judgement = judge_found_value(found, example=is_example(source.given or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     if is_variable and not judgement.stays and has_op_reference(found.value):  # `op run` resolves it within a text too
         return Judgement(judgement.suspicion, OP_UNRESOLVED, stays=True)
     return judgement
 
 
-def _proposal(source: ValueFile, found: Found, distinct: Sequence[str]) -> Proposal:
-    judgement = judgement_of(source, found)
+def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[str]) -> SkippedValue:
+    judgement = classify_value(source, found)
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
-    if reason is None and _is_around(found, distinct):
+    if reason is None and _contains_secret(found, distinct):
         reason = "another secret in it"
-    return Proposal(source, found, reason, judgement.why_not or "not taken", judgement.stays)
+    return SkippedValue(source, found, reason, judgement.why_not or "not taken", judgement.stays)
 
 
-def _check_names(sources: Sequence[ValueFile], selection: Selection) -> None:
+def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
     """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
-    there = {found.key for source in sources for found in source.found}
+    present = {found.key for source in sources for found in source.found}
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
-        if variable not in there:
+        if variable not in present:
             warn(f"excluded variable not found: {variable}", BestPracticeWarning)
-    absent = [variable for variable in dict.fromkeys((*only, *selection.names)) if variable not in there]
+    absent = [variable for variable in dict.fromkeys((*only, *selection.names)) if variable not in present]
     if absent:
-        near = suggest_name(absent[0], sorted(there))
+        near = suggest_name(absent[0], sorted(present))
         raise NotFoundError(
             f"variable not found: {', '.join(absent)}; nothing was migrated",
             hint=f"did you mean {near}?" if near else "run `fw migrate --dry-run --all` to see the names in the file",
@@ -201,7 +205,7 @@ def _check_names(sources: Sequence[ValueFile], selection: Selection) -> None:
             warn(f"{variable} is both selected and excluded; skipping it", BestPracticeWarning)
 
 
-def _going(source: ValueFile, selection: Selection, service: str) -> Iterator[tuple[Found, str]]:
+def _list_selected(source: ValueFile, selection: MigrationSelection, service: str) -> Iterator[tuple[FoundValue, str]]:
     known = standard_names.NAME_OF_VARIABLE.keys()
     for key, found in source.by_key().items():
         if key in selection.without:
@@ -210,49 +214,51 @@ def _going(source: ValueFile, selection: Selection, service: str) -> Iterator[tu
             wanted = key in selection.only or key in selection.names
         else:
             wanted = selection.every or key in selection.names
-        judgement = judgement_of(source, found)
+        judgement = classify_value(source, found)
         if not wanted and selection.only is None:
             is_secret = selection.secrets and judgement.suspicion is not None
             refers = is_reference(found.value)
             is_empty = judgement.why_not == PLACEHOLDER and not refers
             wanted = is_secret or (key in known and not is_empty) or (refers and selection.references)
         if wanted and not judgement.stays:
-            name = selection.names.get(key) or selection.entries.get(key) or _referred(found.value, service)
+            name = selection.names.get(key) or selection.entries.get(key) or _find_referred_entry(found.value, service)
             name = name or (found.owner.name if found.owner else None)
-            yield found, name or standard_names.name_of(service, found.title or key)
+            yield found, name or standard_names.name_for_variable(service, found.title or key)
 
 
-def _distinct(chosen: Sequence[ChosenValue]) -> list[str]:
+def _list_distinctive_values(chosen: Sequence[ChosenValue]) -> list[str]:
     """Return the texts of these values, except those that may occur in another value by chance."""
-    texts = {one.found.value for one in chosen} if len(chosen) <= _MOST else ()
-    return [text for text in texts if len(text) >= _SHORTEST and not (is_reference(text) or is_ordinary(text, ()))]
+    texts = {one.found.value for one in chosen} if len(chosen) <= _MAX_SEARCHED_VALUES else ()
+    return [
+        text for text in texts if len(text) >= _MIN_VALUE_LENGTH and not (is_reference(text) or is_ordinary(text, ()))
+    ]
 
 
-def _is_around(found: Found, distinct: Sequence[str]) -> bool:
+def _contains_secret(found: FoundValue, distinct: Sequence[str]) -> bool:
     """Whether one of these texts is in a variable's value."""
     return found.owner is None and any(text in found.value for text in distinct)
 
 
-def _around(
-    sources: Sequence[ValueFile], selection: Selection, service: str, chosen: Sequence[ChosenValue]
+def _select_containing(
+    sources: Sequence[ValueFile], selection: MigrationSelection, service: str, chosen: Sequence[ChosenValue]
 ) -> list[ChosenValue]:
     """Select the values that contain a chosen one, which would otherwise stay in the file."""
-    distinct = _distinct(chosen)
+    distinct = _list_distinctive_values(chosen)
     taken = {(id(one.source), one.found.key) for one in chosen}
-    made = []
+    results = []
     for source in sources:
         around = [
             key
             for key, found in source.by_key().items()
-            if (id(source), key) not in taken and _is_around(found, distinct)
+            if (id(source), key) not in taken and _contains_secret(found, distinct)
         ]
         if around:
-            going = _going(source, selection._replace(only=around, names={}), service)
-            made += [ChosenValue(source, found, name) for found, name in going]
-    return made
+            selected = _list_selected(source, selection._replace(only=around, names={}), service)
+            results += [ChosenValue(source, found, name) for found, name in selected]
+    return results
 
 
-def _referred(text: str, service: str) -> str | None:
+def _find_referred_entry(text: str, service: str) -> str | None:
     """The name of the entry to which a text refers, if it is one of this service."""
     with suppress(CorruptError):
         if is_reference(text) and (ref := parse(text).ref).service == service:
@@ -260,7 +266,7 @@ def _referred(text: str, service: str) -> str | None:
     return None
 
 
-def _separated(chosen: Sequence[ChosenValue], named: Container[str]) -> list[ChosenValue]:
+def _separate_clashing_entries(chosen: Sequence[ChosenValue], named: Container[str]) -> list[ChosenValue]:
     """The same values; of two variables whose usual entry is the same, the second has one of its own.
 
     Args:
@@ -273,18 +279,18 @@ def _separated(chosen: Sequence[ChosenValue], named: Container[str]) -> list[Cho
     ]
 
 
-def _clash(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool) -> ConflictError:
+def _build_clash_error(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool) -> ConflictError:
     """The error for values that would go to one entry: except for equal values of one variable, one would be lost.
 
     Args:
         declared: whether a manifest is written, by which the values of ``.env.production`` are apart already.
     """
-    said: list[str] = []
+    messages: list[str] = []
     for first, second in clashes:
         if first.found.key == second.found.key:
-            said.append(f"{first.found.key} has different values in {first.source.given} and {second.source.given}")
+            messages.append(f"{first.found.key} has different values in {first.source.given} and {second.source.given}")
         else:
-            said.append(f"{first.found.key} and {second.found.key} would both be stored as {second.name}")
+            messages.append(f"{first.found.key} and {second.found.key} would both be stored as {second.name}")
     first, second = clashes[0]
     key = second.found.key
     if first.found.key == key:
@@ -295,10 +301,10 @@ def _clash(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool
             f"store one under another name (names={quote_argument(key)}=NAME), or skip it "
             f"(without={quote_argument(key)})"
         )
-    return ConflictError(f"{'; '.join(said)}; nothing was migrated", hint=hint)
+    return ConflictError(f"{'; '.join(messages)}; nothing was migrated", hint=hint)
 
 
-def service_of(sources: Sequence[ValueFile]) -> str | None:
+def find_tool_service(sources: Sequence[ValueFile]) -> str | None:
     """The service in which the files' own tools look for these values; ``None`` if they have no services.
 
     Raises:
@@ -314,7 +320,7 @@ def service_of(sources: Sequence[ValueFile]) -> str | None:
     return services[0] if services else None
 
 
-def of_service(source: ValueFile, service: str) -> ValueFile:
+def limit_to_service(source: ValueFile, service: str) -> ValueFile:
     """The same file, limited to the values for this service: its tool looks for the others in theirs."""
     founds = [
         found

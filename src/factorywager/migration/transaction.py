@@ -27,7 +27,7 @@ from ..errors import ConflictError, PlatformError, StoreError
 from ..flow import Flow, Work
 from ..flow.progress import OnProgress, Progress
 from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import Ledger
+from ..ledger.ledger import JournalWriter
 from ..model import Ref, Secret
 from ..model.secret import is_protected
 from ..model.shell import quote_argument
@@ -35,18 +35,18 @@ from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
 from . import drafts, notes
-from .kept import PUBLIC_NAMES, encode_plan
+from .kept import PUBLIC_NAMES, encode_attachments
 from .notes import FileNote
-from .plan import MigrationPlan, MigrationStep, Rewrite
-from .runs import here
+from .plan import FileRewrite, MigrationPlan, MigrationStep
+from .runs import get_real_cwd
 
 if TYPE_CHECKING:
     from ..transports.files.exchange import FileDraft
 
-_AT_ONCE: Final = 250  # entries; other writers of the vault wait for less than a tenth of a second
+_BATCH_SIZE: Final = 250  # entries; other writers of the vault wait for less than a tenth of a second
 
 
-class Phase(StrEnum):
+class MigrationPhase(StrEnum):
     """The phases that `Progress.what` names; each is reported when it, or one thing of it, is done."""
 
     RECORDING = "recording the migration"
@@ -60,7 +60,7 @@ class Phase(StrEnum):
     FINISHING = "finishing"
 
 
-class Tally:
+class MigrationProgress:
     """The changes of a migration so far; it is right after a failure as well.
 
     Attributes:
@@ -92,14 +92,14 @@ class MigrationContext(NamedTuple):
     fresh: Operations
     now: int
     progress: OnProgress
-    tally: Tally
+    tally: MigrationProgress
 
     def work(self, function: Callable[[], None]) -> Work[None]:
         """A request to run a function that works on files."""
         return Work(function, self.operations.terms().deadline)
 
 
-def check(
+def check_conflicts(
     plan: MigrationPlan, store: str, *, force: bool, proposed: str | None = None, advice: str | None = None
 ) -> None:
     """Reject a plan that would overwrite an entry, unless the user has agreed.
@@ -153,32 +153,34 @@ def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
     return require_fit(operations, entries, advise)
 
 
-def carry_out(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:
+def apply_plan(
+    context: MigrationContext, writer: JournalWriter[FileNote], plan: MigrationPlan
+) -> Flow[Journal[FileNote]]:
     """Carry a checked plan out.
 
     Raises:
         ConflictError: another program created an entry, or changed a file, since the plan was made.
         PlatformError: the store did not return what was written.
     """
-    journal = yield from _begin(context, ledger, plan)
-    context.progress(Progress(Phase.RECORDING, 1, 1))
+    journal = yield from _begin(context, writer, plan)
+    context.progress(Progress(MigrationPhase.RECORDING, 1, 1))
     try:
-        yield from draft_all(context, journal, plan.rewrites)
+        yield from write_drafts(context, journal, plan.rewrites)
     except StoreError:
-        yield from ledger.drop(journal)  # nothing has happened
+        yield from writer.drop(journal)  # nothing has happened
         raise
-    return (yield from finish(context, ledger, journal, plan))
+    return (yield from finish(context, writer, journal, plan))
 
 
-def rehearse(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
+def check_plan(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Raise the errors that carrying the plan out would raise, as far as they can be known; changes nothing.
 
     Raises:
-        ConflictError, AccessDeniedError, StorageFullError, NotFoundError: see `carry_out`.
+        ConflictError, AccessDeniedError, StorageFullError, NotFoundError: see `apply_plan`.
     """
-    yield from unchanged(context, plan)
+    yield from require_unchanged(context, plan)
     for rewrite in plan.rewrites:
-        yield context.work(partial(drafts.rehearse, drafts.draft(rewrite.path, "", 0, "new"), rewrite.after))
+        yield context.work(partial(drafts.check_rewrite, drafts.make_draft(rewrite.path, "", 0, "new"), rewrite.after))
     for file in plan.beside:
         yield context.work(partial(file.write, rehearse=True))
 
@@ -193,23 +195,23 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     writes = list(plan.writes.values())
     if lost := [step.name for step in writes if step.is_lost]:
         yield from context.operations.delete_many(plan.service, lost)
-    for part in (yield from _parts(context.operations, writes)):
+    for part in (yield from _group_writes(context.operations, writes)):
         yield from _write(context, plan.service, part)
         for step in part:
             context.tally.stored.add(step.name)
-            context.progress(Progress(Phase.STORING, len(context.tally.stored), len(writes)))
+            context.progress(Progress(MigrationPhase.STORING, len(context.tally.stored), len(writes)))
     moves = plan.moves
-    held = yield from context.fresh.stored().get_many(plan.service, list(moves))
+    stored = yield from context.fresh.stored().get_many(plan.service, list(moves))
     try:
         wrong = []
         for name, step in moves.items():
-            ref, value = Ref(plan.service, name), held.get(name)
+            ref, value = Ref(plan.service, name), stored.get(name)
             if value is not None and is_protected(value) and not step.writes:  # it was unlocked for the plan
-                value = held[name] = yield from context.operations.decrypt(ref, value)
+                value = stored[name] = yield from context.operations.decrypt(ref, value)
             if value is None or not context.operations.is_same(ref, value, step.value):
                 wrong.append(name)
     finally:
-        for value in held.values():
+        for value in stored.values():
             value.wipe()
     if wrong:
         raise context.operations.error(
@@ -217,23 +219,23 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
             f"verification failed: the store returned a different value for {', '.join(wrong)}; no file was changed",
             plan.service,
         )
-    context.progress(Progress(Phase.VERIFYING, len(moves), len(moves)))
+    context.progress(Progress(MigrationPhase.VERIFYING, len(moves), len(moves)))
 
 
-def write_beside(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
+def write_side_files(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Write the files beside those that lose their values, which programs need from then on."""
     for file in plan.last_beside:
         yield context.work(file.write)
 
 
-def unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
+def require_unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Make sure that the files are still what the plan saw: it may have waited for an answer.
 
     Raises:
         ConflictError: one is not.
     """
 
-    def look() -> None:
+    def compare() -> None:
         for source_ in {id(step.source): step.source for step in plan.steps}.values():
             if source_.path is not None and drafts.read(source_.path) != source_.raw:
                 raise ConflictError(
@@ -241,103 +243,103 @@ def unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
                     hint="run the same command again to migrate the file's current contents",
                 )
 
-    yield context.work(look)
+    yield context.work(compare)
 
 
 # --- the steps ----------------------------------------------------------------------------------
 
 
-def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:
+def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:
     operations = context.operations
-    yield from unchanged(context, plan)
+    yield from require_unchanged(context, plan)
     for file in plan.last_beside:
         yield context.work(partial(file.write, rehearse=True))
-    accesses = yield Work(lambda: notes.accesses(plan), operations.terms().deadline)
-    files = notes.notes(plan, accesses)
+    accesses = yield Work(lambda: notes.read_permissions(plan), operations.terms().deadline)
+    files = notes.build_file_notes(plan, accesses)
     raw = {step.source.path: step.source.raw for step in plan.steps}
-    kept = {
+    attachments = {
         notes.original_name(number): Secret(raw[file.path])
         for number, file in enumerate(files)
         if file.path is not None
     }
-    kept |= {name: Secret(raw) for name, raw in encode_plan(plan, files).items()}
+    attachments |= {name: Secret(raw) for name, raw in encode_attachments(plan, files).items()}
     if plan.overwrites:
         former = yield from operations.stored().get_many(plan.service, plan.overwrites)
-        kept |= {notes.former_name(name): value for name, value in former.items()}
-    protected = _choose_owners(plan, kept)
-    if not notes.show_folder(files) and (folder := here()):
-        kept[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
+        attachments |= {notes.former_name(name): value for name, value in former.items()}
+    protected = _choose_owners(plan, attachments)
+    if not notes.names_imply_folder(files) and (folder := get_real_cwd()):
+        attachments[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
     if plan.declared:
-        kept[notes.DECLARED_NAME] = Secret(" ".join(sorted(plan.declared)))
+        attachments[notes.DECLARED_NAME] = Secret(" ".join(sorted(plan.declared)))
     if plan.beside:
-        kept[notes.BESIDE_NAME] = Secret(notes.encoded(plan.beside))
+        attachments[notes.SIDE_FILES_NAME] = Secret(notes.encode_side_files(plan.beside))
     try:
-        return (yield from ledger.begin(files, kept, context.now, protected))
+        return (yield from writer.begin(files, attachments, context.now, protected))
     finally:
-        for value in kept.values():
+        for value in attachments.values():
             value.wipe()
 
 
-def _choose_owners(plan: MigrationPlan, kept: Mapping[str, Secret]) -> dict[str, Ref]:
-    """Return the ``protected`` argument of `Ledger.begin`: everything that may contain a value."""
+def _choose_owners(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> dict[str, Ref]:
+    """Return the ``protected`` argument of `JournalWriter.begin`: everything that may contain a value."""
     refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
     if not refs:
         return {}
     own = {notes.former_name(ref.name): ref for ref in refs}
-    return {name: own.get(name, refs[0]) for name in kept if name not in PUBLIC_NAMES}
+    return {name: own.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
 
 
-def draft_all(context: MigrationContext, journal: Journal[FileNote], changes: Sequence[Rewrite]) -> Flow[None]:
+def write_drafts(context: MigrationContext, journal: Journal[FileNote], changes: Sequence[FileRewrite]) -> Flow[None]:
     """Write every draft; if one fails, none is left."""
-    made = _drafts(journal, changes)
+    file_drafts = _make_drafts(journal, changes)
 
-    def write(rewrite: Rewrite, draft: FileDraft) -> None:
-        drafts.examine(rewrite.path)
+    def write(rewrite: FileRewrite, draft: FileDraft) -> None:
+        drafts.stat_for_rewrite(rewrite.path)
         draft.write(rewrite.after)
 
     try:
-        for number, (rewrite, draft) in enumerate(zip(changes, made, strict=True), 1):
+        for number, (rewrite, draft) in enumerate(zip(changes, file_drafts, strict=True), 1):
             yield context.work(partial(write, rewrite, draft))
-            context.progress(Progress(Phase.DRAFTING, number, len(made)))
+            context.progress(Progress(MigrationPhase.DRAFTING, number, len(file_drafts)))
     except BaseException:
-        for draft in made:
+        for draft in file_drafts:
             draft.remove()
         raise
 
 
 def finish(
-    context: MigrationContext, ledger: Ledger[FileNote], journal: Journal[FileNote], plan: MigrationPlan
+    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], plan: MigrationPlan
 ) -> Flow[Journal[FileNote]]:
-    made = _drafts(journal, plan.rewrites)
+    file_drafts = _make_drafts(journal, plan.rewrites)
     numbers = {file.path: number for number, file in enumerate(journal.items)}
     begun = 0
     try:
         yield from store_values(context, plan)
-        if not made:
-            yield from unchanged(context, plan)
-        yield from write_beside(context, plan)
-        for rewrite, draft in zip(plan.rewrites, made, strict=True):
+        if not file_drafts:
+            yield from require_unchanged(context, plan)
+        yield from write_side_files(context, plan)
+        for rewrite, draft in zip(plan.rewrites, file_drafts, strict=True):
             number = numbers[rewrite.path]
-            journal = yield from ledger.advance(journal, number, journal.items[number]._replace(begun=True))
+            journal = yield from writer.update_item(journal, number, journal.items[number]._replace(begun=True))
             begun += 1
             try:
                 yield context.work(partial(draft.swap, rewrite.source.raw))
             except ConflictError:
                 with suppress(StoreError):  # it is as the other program left it
-                    yield from ledger.advance(journal, number, journal.items[number]._replace(begun=False))
+                    yield from writer.update_item(journal, number, journal.items[number]._replace(begun=False))
                 raise
             context.tally.changed.add(rewrite.path)
-            context.progress(Progress(Phase.CHANGING, begun, len(made)))
+            context.progress(Progress(MigrationPhase.CHANGING, begun, len(file_drafts)))
     except BaseException:
-        for draft in made[begun:]:
+        for draft in file_drafts[begun:]:
             draft.remove()
         raise
-    journal = yield from ledger.reach(journal, Stage.DONE)
-    context.progress(Progress(Phase.FINISHING, 1, 1))
+    journal = yield from writer.reach(journal, Stage.DONE)
+    context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
     return journal
 
 
-def _parts(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Sequence[Sequence[MigrationStep]]]:
+def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Sequence[Sequence[MigrationStep]]]:
     """The steps, grouped into single changes: one entry, or many if the store can write them together.
 
     New entries come first: one may be the copy of an entry that is about to be overwritten.
@@ -348,20 +350,22 @@ def _parts(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Seque
     new = [step for step in steps if step.state == "new"]
     if isinstance(store, RevisesMany):
         return [part for part in (new, [step for step in steps if step.state != "new"]) if part]
-    return [new[at : at + _AT_ONCE] for at in range(0, len(new), _AT_ONCE)] + [[s] for s in steps if s.state != "new"]
+    return [new[at : at + _BATCH_SIZE] for at in range(0, len(new), _BATCH_SIZE)] + [
+        [s] for s in steps if s.state != "new"
+    ]
 
 
 def _write(context: MigrationContext, service: str, part: Sequence[MigrationStep]) -> Flow[None]:
     """Write the entries of one part."""
     operations = context.operations
-    there = {step.name for step in part}
+    existing = {step.name for step in part}
     if len(part) > 1 and part[0].state != "new":
         yield from checked.overwrite_many(operations, service, {step.name: step.value for step in part})
         return
     if len(part) > 1:
-        there = set((yield from _create_together(context, service, part)))
+        existing = set((yield from _create_together(context, service, part)))
     for step in part:
-        if step.name not in there:
+        if step.name not in existing:
             continue
         if step.state == "new":  # if it is there by now, it may still have this value
             yield from checked.create(operations, Ref(service, step.name), step.value)
@@ -377,9 +381,9 @@ def _create_together(context: MigrationContext, service: str, part: Sequence[Mig
     values = {step.name: Secret(step.value.bytes) for step in part}
     if isinstance(store, CreatesMany):
         return (yield from operations.create_many(service, values))
-    held = yield from operations.get_readable(service, list(values))
-    there = [name for name in values if name in held]
-    for secret in (*held.values(), *(values.pop(name) for name in there)):
+    stored = yield from operations.get_readable(service, list(values))
+    existing = [name for name in values if name in stored]
+    for secret in (*stored.values(), *(values.pop(name) for name in existing)):
         secret.wipe()
     if values:
         try:
@@ -387,10 +391,10 @@ def _create_together(context: MigrationContext, service: str, part: Sequence[Mig
         except StoreError as error:
             context.tally.stored.update(error.stored)
             raise
-    return there
+    return existing
 
 
-def _drafts(journal: Journal[FileNote], changes: Sequence[Rewrite]) -> list[FileDraft]:
+def _make_drafts(journal: Journal[FileNote], changes: Sequence[FileRewrite]) -> list[FileDraft]:
     """The draft of each change."""
     numbers = {file.path: number for number, file in enumerate(journal.items)}
-    return [drafts.draft(change.path, journal.identity, numbers[change.path], "new") for change in changes]
+    return [drafts.make_draft(change.path, journal.identity, numbers[change.path], "new") for change in changes]

@@ -25,20 +25,20 @@ from ..flow.progress import Progress
 from ..formats import registry
 from ..ledger.fingerprints import Fingerprints
 from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import Ledger
-from ..ledger.records import Records
+from ..ledger.ledger import JournalWriter
+from ..ledger.records import JournalReader
 from ..model import Secret
 from . import drafts, notes
-from .checkout import find_shared
-from .kept import is_copy, keep_move
-from .leftovers import matches, pair, settle
+from .checkout import find_worktree_users
+from .kept import is_copied_folder, save_move
+from .leftovers import clean_up_drafts, get_draft_pair, make_matchers
 from .notes import FileNote
-from .transaction import MigrationContext, Phase
-from .undo_entries import EntryVerdict, Prospect, UndoneItem, judge, take_back
-from .undo_manifests import take_back_manifests
+from .transaction import MigrationContext, MigrationPhase
+from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, undo_entries
+from .undo_manifests import undo_manifests
 
 
-class _Return(NamedTuple):
+class _FileToRestore(NamedTuple):
     """A file that has to be restored.
 
     Attributes:
@@ -55,17 +55,17 @@ class _Return(NamedTuple):
     merged: bytes | None = None
 
 
-class _Look(NamedTuple):
+class _RestorePlan(NamedTuple):
     """The files to restore, and the entries that hold the only copy of a value from a file that stays as it is."""
 
-    returns: list[_Return]
+    returns: list[_FileToRestore]
     only_copies: set[str]
 
-    def undone(self) -> list[UndoneItem]:
+    def list_undone_items(self) -> list[UndoneItem]:
         return [UndoneItem("file", _show_file(one), "restored") for one in self.returns]
 
 
-def _show_file(one: _Return) -> str:
+def _show_file(one: _FileToRestore) -> str:
     """The file as it was named, unless that name means another file in the current folder."""
     given = one.file.given
     return given if given and os.path.realpath(given) == one.path else os.path.relpath(one.path)
@@ -73,7 +73,7 @@ def _show_file(one: _Return) -> str:
 
 def undo(
     context: MigrationContext,
-    ledger: Ledger[FileNote],
+    writer: JournalWriter[FileNote],
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
     *,
@@ -90,54 +90,63 @@ def undo(
     Raises:
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
     """
-    yield from ledger.records.unlock(journal)
-    journal = yield from settle(context, ledger, journal)
-    look = yield from _examine(context, ledger.records, ledger.fingerprints, journal, Prospect(), force=force)
-    yield from keep_move(ledger, journal)
-    for one in look.returns:
+    yield from writer.records.unlock(journal)
+    journal = yield from clean_up_drafts(context, writer, journal)
+    restore_plan = yield from _plan_restores(
+        context, writer.records, writer.fingerprints, journal, DryRunState(), force=force
+    )
+    yield from save_move(writer, journal)
+    for one in restore_plan.returns:
         if one.merged is not None:
-            journal = yield from _adopt(ledger, journal, one, one.merged)
-    journal = yield from ledger.reach(journal, Stage.UNDOING)
-    context.progress(Progress(Phase.UNDOING, 1, 1))
-    for number, one in enumerate(look.returns, 1):
-        yield from _restore(context, ledger, journal, one)
-        context.progress(Progress(Phase.RESTORING, number, len(look.returns)))
-    own = yield from take_back_manifests(context, ledger.records, journal, journals, ledger)
-    verdicts = yield from judge(context, ledger.records, ledger.fingerprints, journal, journals, look.only_copies)
+            journal = yield from _record_merge(writer, journal, one, one.merged)
+    journal = yield from writer.reach(journal, Stage.UNDOING)
+    context.progress(Progress(MigrationPhase.UNDOING, 1, 1))
+    for number, one in enumerate(restore_plan.returns, 1):
+        yield from _restore(context, writer, journal, one)
+        context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.returns)))
+    own = yield from undo_manifests(context, writer.records, journal, journals, writer)
+    verdicts = yield from decide_verdicts(
+        context, writer.records, writer.fingerprints, journal, journals, restore_plan.only_copies
+    )
     if spare_shared:
-        verdicts = yield from _spare_shared(context, ledger.records, journal, verdicts)
-    yield from take_back(context, ledger, journal, verdicts)
-    yield from ledger.drop(journal)
-    context.progress(Progress(Phase.FINISHING, 1, 1))
-    return [*look.undone(), *own, *(one.item for one in verdicts)]
+        verdicts = yield from _spare_shared(context, writer.records, journal, verdicts)
+    yield from undo_entries(context, writer, journal, verdicts)
+    yield from writer.drop(journal)
+    context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
+    return [*restore_plan.list_undone_items(), *own, *(one.item for one in verdicts)]
 
 
-def rehearse(
+def dry_run_undo(
     context: MigrationContext,
-    records: Records[FileNote],
-    prints: Fingerprints,
+    records: JournalReader[FileNote],
+    fingerprints: Fingerprints,
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
-    prospect: Prospect,
+    dry_run_state: DryRunState,
     *,
     force: bool,
 ) -> Flow[list[UndoneItem]]:
     """The result that `undo` would have; raises the errors that it would raise, and changes nothing."""
     yield from records.unlock(journal)
-    look = yield from _examine(context, records, prints, journal, prospect, force=force)
-    own = yield from take_back_manifests(context, records, journal, journals, prospect)
-    verdicts = yield from judge(context, records, prints, journal, journals, look.only_copies, prospect)
+    restore_plan = yield from _plan_restores(context, records, fingerprints, journal, dry_run_state, force=force)
+    own = yield from undo_manifests(context, records, journal, journals, dry_run_state)
+    verdicts = yield from decide_verdicts(
+        context, records, fingerprints, journal, journals, restore_plan.only_copies, dry_run_state
+    )
     verdicts = yield from _spare_shared(context, records, journal, verdicts)
-    yield from prospect.add_verdicts(records, journal, verdicts)
-    return [*look.undone(), *own, *(one.item for one in verdicts)]
+    yield from dry_run_state.add_verdicts(records, journal, verdicts)
+    return [*restore_plan.list_undone_items(), *own, *(one.item for one in verdicts)]
 
 
 def _spare_shared(
-    context: MigrationContext, records: Records[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+    context: MigrationContext,
+    records: JournalReader[FileNote],
+    journal: Journal[FileNote],
+    verdicts: Sequence[EntryVerdict],
 ) -> Flow[list[EntryVerdict]]:
     """The same verdicts, but no entry is removed that another checkout of the project is known to need."""
-    shared: dict[str, str] = yield Work(partial(find_shared, journal), context.operations.terms().deadline)
-    copied = yield from is_copy(records, journal)
+    shared: dict[str, str] = yield Work(partial(find_worktree_users, journal), context.operations.terms().deadline)
+    copied = yield from is_copied_folder(records, journal)
     return [
         one._replace(outcome="kept", reason="needed", needed_by=shared.get(one.name))
         if one.outcome == "removed" and (copied or one.name in shared)
@@ -146,17 +155,17 @@ def _spare_shared(
     ]
 
 
-def _examine(
+def _plan_restores(
     context: MigrationContext,
-    records: Records[FileNote],
-    prints: Fingerprints,
+    records: JournalReader[FileNote],
+    fingerprints: Fingerprints,
     journal: Journal[FileNote],
-    prospect: Prospect,
+    dry_run_state: DryRunState,
     *,
     force: bool,
-) -> Flow[_Look]:
+) -> Flow[_RestorePlan]:
     """Return the files to restore once all are known to be restorable, and add them to the dry run state."""
-    look = _Look([], set())
+    restore_plan = _RestorePlan([], set())
     for number, file in enumerate(journal.items):
         if file.path is None:
             if not force:
@@ -165,31 +174,31 @@ def _examine(
                     hint="if you have another copy of the values, undo anyway (force=True)",
                 )
             continue
-        one: _Return | None = yield Work(
-            partial(_to_return, prints, journal, number, look.only_copies, prospect, force=force),
+        one: _FileToRestore | None = yield Work(
+            partial(_plan_restore, fingerprints, journal, number, restore_plan.only_copies, dry_run_state, force=force),
             context.operations.terms().deadline,
         )
         if one is None:
             continue
-        raw = yield from _original(records, prints, journal, number)
+        raw = yield from _read_backup(records, fingerprints, journal, number)
         if one.is_changed:
-            raw = yield from _merged(records, prints, journal, one, raw)
+            raw = yield from _merge_file(records, fingerprints, journal, one, raw)
             one = one._replace(merged=raw)
-        yield context.work(partial(_permitted, journal, one, raw))
-        look.returns.append(one)
-        prospect.files[one.path] = raw
-    return look
+        yield context.work(partial(_check_restorable, journal, one, raw))
+        restore_plan.returns.append(one)
+        dry_run_state.files[one.path] = raw
+    return restore_plan
 
 
-def _to_return(
-    prints: Fingerprints,
+def _plan_restore(
+    fingerprints: Fingerprints,
     journal: Journal[FileNote],
     number: int,
     only_copies: set[str],
-    prospect: Prospect,
+    dry_run_state: DryRunState,
     *,
     force: bool,
-) -> _Return | None:
+) -> _FileToRestore | None:
     """Return the plan for restoring one file; ``None`` if it stays as it is.
 
     Args:
@@ -199,34 +208,36 @@ def _to_return(
         ConflictError: it may not be restored.
     """
     file = journal.items[number]
-    assert file.path is not None  # `_examine` has looked
-    before, after = matches(prints, file)
-    new, old = pair(journal, number)
-    begun = file.begun is not False and not new.waits(after)
-    now = new.prospect(before, after) if new.waits(lambda _: True) else old.prospect(after, before)
-    now = prospect.files.get(old.path, now)
+    assert file.path is not None  # `_plan_restores` has looked
+    before, after = make_matchers(fingerprints, file)
+    new, old = get_draft_pair(journal, number)
+    begun = file.begun is not False and not new.is_pending(after)
+    now = new.preview_recovery(before, after) if new.is_pending(lambda _: True) else old.preview_recovery(after, before)
+    now = dry_run_state.files.get(old.path, now)
     if now is not None and before(now):
         return None
     if now is None and not force:
         raise ConflictError(
             f"{file.given} no longer exists; nothing was undone",
-            hint=_gone_hint(journal, file.path),
+            hint=_advise_on_missing_file(journal, file.path),
         )
     if now is not None and not begun:
-        only_copies |= _left(prints, file, now)
+        only_copies |= _list_removed_entries(fingerprints, file, now)
         return None
     is_changed = now is not None and not after(now)
     if is_changed and old.path != file.path:
         if not force:
-            raise _changed_since(file)
+            raise _build_modified_error(file)
         raise ConflictError(
             f"{file.path} is now a symbolic link to a file that the migration did not change",
             hint="remove the link, then run `fw migrate --undo --force` to recreate the file",
         )
-    return _Return(number, file, old.path, now, is_changed and not force)
+    return _FileToRestore(number, file, old.path, now, is_changed and not force)
 
 
-def _original(records: Records[FileNote], prints: Fingerprints, journal: Journal[FileNote], number: int) -> Flow[bytes]:
+def _read_backup(
+    records: JournalReader[FileNote], fingerprints: Fingerprints, journal: Journal[FileNote], number: int
+) -> Flow[bytes]:
     """The content that a file gets back.
 
     Raises:
@@ -234,66 +245,72 @@ def _original(records: Records[FileNote], prints: Fingerprints, journal: Journal
     """
     raw: bytes | None = None
     for name in (notes.merged_name(number), notes.original_name(number)):
-        kept = yield from records.kept(journal, name)
+        kept = yield from records.read_saved(journal, name)
         if kept is not None:
             with kept.lease() as view:
                 raw = bytes(view)
             kept.wipe()
-            if prints.fit(journal.items[number].before, "file", raw):
+            if fingerprints.matches(journal.items[number].before, "file", raw):
                 return raw
     if raw is None:
         raise NotFoundError(f"no backup of {journal.items[number].given} was kept")
     return raw
 
 
-def _adopt(
-    ledger: Ledger[FileNote], journal: Journal[FileNote], one: _Return, merged: bytes
+def _record_merge(
+    writer: JournalWriter[FileNote], journal: Journal[FileNote], one: _FileToRestore, merged: bytes
 ) -> Flow[Journal[FileNote]]:
     """Record the file as another program has changed it, in place of the migration's version.
 
     So the journal has both versions if this is interrupted and continued.
     """
-    prints = ledger.fingerprints
+    fingerprints = writer.fingerprints
     kept = Secret(merged)
-    yield from ledger.keep(journal, notes.merged_name(one.number), kept)
+    yield from writer.save_value(journal, notes.merged_name(one.number), kept)
     kept.wipe()
-    file = one.file._replace(before=prints.of("file", merged), after=prints.of("file", one.now or b""))
-    return (yield from ledger.advance(journal, one.number, file))
+    file = one.file._replace(before=fingerprints.of("file", merged), after=fingerprints.of("file", one.now or b""))
+    return (yield from writer.update_item(journal, one.number, file))
 
 
-def _merged(
-    records: Records[FileNote], prints: Fingerprints, journal: Journal[FileNote], one: _Return, before: bytes
+def _merge_file(
+    records: JournalReader[FileNote],
+    fingerprints: Fingerprints,
+    journal: Journal[FileNote],
+    one: _FileToRestore,
+    before: bytes,
 ) -> Flow[bytes]:
     """The file's present bytes with the values that have left it.
 
     Raises:
         ConflictError: the lines that they have left are no longer there.
     """
-    from .merging import merged
+    from .merging import merge_original_lines
     from .merging_edits import revert_edit
 
-    edited = yield from notes.read_kept(records, journal, notes.edited_name(one.number))
+    edited = yield from notes.read_attachment(records, journal, notes.edited_name(one.number))
     if edited is not None:
-        original = yield from notes.read_kept(records, journal, notes.original_name(one.number))
+        original = yield from notes.read_attachment(records, journal, notes.original_name(one.number))
         if one.file.is_mcp_config:
             from .mcp.undoing import revert_import
 
             return revert_import(one.file, original or before, edited, one.now or b"")
         return revert_edit(original or before, edited, one.now or b"")
-    made = merged(prints, one.file, before, one.now or b"", (yield from notes.declared(records, journal)))
-    if made is None:
-        raise _changed_since(one.file)
-    return made
+    result = merge_original_lines(
+        fingerprints, one.file, before, one.now or b"", (yield from notes.read_declared(records, journal))
+    )
+    if result is None:
+        raise _build_modified_error(one.file)
+    return result
 
 
-def _changed_since(file: FileNote) -> ConflictError:
+def _build_modified_error(file: FileNote) -> ConflictError:
     return ConflictError(
         f"{file.given} was modified after the migration; nothing was undone",
         hint="save a copy of your changes, then overwrite the file with the original (force=True)",
     )
 
 
-def _gone_hint(journal: Journal[FileNote], path: str) -> str:
+def _advise_on_missing_file(journal: Journal[FileNote], path: str) -> str:
     if os.path.isdir(os.path.dirname(path)):
         return "recreate the original file (force=True)"
     return (
@@ -302,44 +319,45 @@ def _gone_hint(journal: Journal[FileNote], path: str) -> str:
     )
 
 
-def _left(prints: Fingerprints, file: FileNote, now: bytes) -> set[str]:
+def _list_removed_entries(fingerprints: Fingerprints, file: FileNote, now: bytes) -> set[str]:
     """The entries whose values are no longer in the file."""
     try:
         form = registry.by_name(file.format or "")
         held = {found.key: found.value for found in form.read(now, file.given or "", os.environ)}
     except FactoryWagerError:
         held = {}
-    return {note.name for note in file.entries if not _is(prints, held.get(note.key, ""), note.hash)}
+    return {note.name for note in file.entries if not _has_fingerprint(fingerprints, held.get(note.key, ""), note.hash)}
 
 
-def _is(prints: Fingerprints, text: str, fingerprint: str) -> bool:
+def _has_fingerprint(fingerprints: Fingerprints, text: str, fingerprint: str) -> bool:
     value = Secret(text.encode(errors="surrogatepass"))
     try:
-        return prints.fit_value(fingerprint, value)
+        return fingerprints.matches_value(fingerprint, value)
     finally:
         value.wipe()
 
 
-def _permitted(journal: Journal[FileNote], one: _Return, raw: bytes) -> None:
+def _check_restorable(journal: Journal[FileNote], one: _FileToRestore, raw: bytes) -> None:
     """Check that a file can be restored.
 
     Raises:
-        ConflictError, NotFoundError, AccessDeniedError, StorageFullError: see `drafts.rehearse`.
+        ConflictError, NotFoundError, AccessDeniedError, StorageFullError: see `drafts.check_rewrite`.
     """
-    _, old = pair(journal, one.number)
+    _, old = get_draft_pair(journal, one.number)
     if one.now is not None:
-        drafts.rehearse(old, raw)
+        drafts.check_rewrite(old, raw)
     elif not os.path.isdir(os.path.dirname(one.path)):
         raise ConflictError(
-            f"the folder of {one.path} no longer exists; nothing was undone", hint=_gone_hint(journal, one.path)
+            f"the folder of {one.path} no longer exists; nothing was undone",
+            hint=_advise_on_missing_file(journal, one.path),
         )
 
 
 def _restore(
-    context: MigrationContext, ledger: Ledger[FileNote], journal: Journal[FileNote], one: _Return
+    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], one: _FileToRestore
 ) -> Flow[None]:
-    raw = yield from _original(ledger.records, ledger.fingerprints, journal, one.number)
-    _, draft = pair(journal, one.number)
+    raw = yield from _read_backup(writer.records, writer.fingerprints, journal, one.number)
+    _, draft = get_draft_pair(journal, one.number)
 
     def work() -> None:
         if one.now is None:

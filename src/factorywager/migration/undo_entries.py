@@ -10,17 +10,17 @@ from ..flow import Flow
 from ..flow.progress import Progress
 from ..ledger.fingerprints import Fingerprints
 from ..ledger.journal import Journal
-from ..ledger.ledger import Ledger
-from ..ledger.records import Records
+from ..ledger.ledger import JournalWriter
+from ..ledger.records import JournalReader
 from ..model import Ref, Secret
 from ..stores.abilities import RevisesMany
 from ..stores.store import Options
 from . import notes
-from .kept import keep_move
+from .kept import save_move
 from .notes import EntryNote, FileNote
-from .transaction import MigrationContext, Phase
+from .transaction import MigrationContext, MigrationPhase
 
-_AT_ONCE = 250  # entries; other writers of the vault wait for less than a tenth of a second
+_BATCH_SIZE = 250  # entries; other writers of the vault wait for less than a tenth of a second
 
 
 _Reason: TypeAlias = Literal["changed", "needed"]
@@ -42,7 +42,7 @@ class UndoneItem(NamedTuple):
     needed_by: str | None = None
 
 
-class Prospect:
+class DryRunState:
     """The state that simulated undos would leave, so that the next dry run starts from there.
 
     Attributes:
@@ -57,14 +57,14 @@ class Prospect:
         self.entries: dict[Ref, Secret | None] = {}
 
     def add_verdicts(
-        self, records: Records[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+        self, records: JournalReader[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
     ) -> Flow[None]:
-        """Add the effects of `take_back`."""
-        formers = yield from _formers(records, journal, entries_of(journal))
+        """Add the effects of `undo_entries`."""
+        previous_values = yield from _read_previous_values(records, journal, index_entries(journal))
         self.undone.add(journal.identity)
         for one in verdicts:
             if one.outcome in ("restored", "removed"):
-                self.entries[Ref(journal.items[0].service, one.name)] = formers.get(one.name)
+                self.entries[Ref(journal.items[0].service, one.name)] = previous_values.get(one.name)
 
     def wipe(self) -> None:
         """Zero the values."""
@@ -73,7 +73,7 @@ class Prospect:
                 value.wipe()
 
 
-class _Claim(NamedTuple):
+class _EntryClaim(NamedTuple):
     """The record of an entry in another migration's journal.
 
     Attributes:
@@ -98,7 +98,7 @@ class EntryVerdict(NamedTuple):
 
     name: str
     outcome: Literal["restored", "removed", "kept", "untouched"]
-    heirs: Sequence[_Claim] = ()
+    heirs: Sequence[_EntryClaim] = ()
     reason: _Reason | None = None
     needed_by: str | None = None
 
@@ -107,19 +107,19 @@ class EntryVerdict(NamedTuple):
         return UndoneItem("entry", self.name, self.outcome, self.reason, self.needed_by)
 
 
-def entries_of(journal: Journal[FileNote]) -> dict[str, EntryNote]:
+def index_entries(journal: Journal[FileNote]) -> dict[str, EntryNote]:
     """The entries of a migration, by name."""
     return {note.name: note for file in journal.items for note in file.entries}
 
 
-def judge(
+def decide_verdicts(
     context: MigrationContext,
-    records: Records[FileNote],
-    prints: Fingerprints,
+    records: JournalReader[FileNote],
+    fingerprints: Fingerprints,
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
     only_copies: set[str],
-    prospect: Prospect | None = None,
+    dry_run_state: DryRunState | None = None,
 ) -> Flow[list[EntryVerdict]]:
     """Decide on each entry; changes nothing.
 
@@ -131,67 +131,74 @@ def judge(
         journals: all there are: other migrations' files may rely on these entries.
         only_copies: entries whose values have left a file that stays as it is.
     """
-    service, entries = journal.items[0].service, entries_of(journal)
-    claims = _claims(journal, journals)
-    held = yield from context.operations.get_readable(service, list(entries))
-    formers = yield from _formers(records, journal, entries)
-    overwriting = yield from _overwriting(records, prints, journal, claims)
-    made: list[EntryVerdict] = []
+    service, entries = journal.items[0].service, index_entries(journal)
+    claims = _find_claims(journal, journals)
+    stored = yield from context.operations.get_readable(service, list(entries))
+    previous_values = yield from _read_previous_values(records, journal, entries)
+    overwriting = yield from _find_overwriting_claims(records, fingerprints, journal, claims)
+    verdicts: list[EntryVerdict] = []
     for name, note in entries.items():
-        now = held.get(name) if prospect is None else prospect.entries.get(Ref(service, name), held.get(name))
-        is_changed = now is not None and not prints.fit_value(note.hash, now)
-        if name in held.unreadable or (name in only_copies and now is not None):
-            made.append(EntryVerdict(name, "kept", reason="needed"))
+        now = (
+            stored.get(name)
+            if dry_run_state is None
+            else dry_run_state.entries.get(Ref(service, name), stored.get(name))
+        )
+        is_changed = now is not None and not fingerprints.matches_value(note.hash, now)
+        if name in stored.unreadable or (name in only_copies and now is not None):
+            verdicts.append(EntryVerdict(name, "kept", reason="needed"))
             continue
         if note.state == "unchanged" or name in only_copies:
-            made.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
+            verdicts.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
             continue
         referring = [one for one in claims.get(name, ()) if one.refers]
-        relying = [one for one in referring if _is_same(prints, one.note, note, now)]
+        relying = [one for one in referring if _is_same(fingerprints, one.note, note, now)]
         # one that made the entry itself has a former value of its own
         heirs = [one for one in relying if one.note.state == "unchanged"] if relying else overwriting.get(name, [])
         if now is None:
-            is_lost = name in formers and not heirs
-            made.append(EntryVerdict(name, "restored" if is_lost else "untouched", heirs))
+            is_lost = name in previous_values and not heirs
+            verdicts.append(EntryVerdict(name, "restored" if is_lost else "untouched", heirs))
         elif is_changed:
             # an interrupted migration may never have overwritten it, or its undoing has restored it already
-            made.append(EntryVerdict(name, "kept", heirs, None if formers.get(name) == now else "changed"))
-        elif relying or (referring and name not in formers):
+            verdicts.append(EntryVerdict(name, "kept", heirs, None if previous_values.get(name) == now else "changed"))
+        elif relying or (referring and name not in previous_values):
             user = (relying or referring)[0]
-            made.append(EntryVerdict(name, "kept", heirs, "needed", user.journal.items[user.number].path))
+            verdicts.append(EntryVerdict(name, "kept", heirs, "needed", user.journal.items[user.number].path))
         else:
-            made.append(EntryVerdict(name, "restored" if name in formers else "removed", heirs))
-    for secret in (*held.values(), *formers.values()):
+            verdicts.append(EntryVerdict(name, "restored" if name in previous_values else "removed", heirs))
+    for secret in (*stored.values(), *previous_values.values()):
         secret.wipe()
-    return made
+    return verdicts
 
 
-def _is_same(prints: Fingerprints, one: EntryNote, other: EntryNote, now: Secret | None) -> bool:
+def _is_same(fingerprints: Fingerprints, one: EntryNote, other: EntryNote, now: Secret | None) -> bool:
     """Whether two migrations had the same value; under keys of their own, the entry's present value shows it."""
     if one.hash == other.hash:
         return True
-    return now is not None and prints.fit_value(one.hash, now) and prints.fit_value(other.hash, now)
+    return now is not None and fingerprints.matches_value(one.hash, now) and fingerprints.matches_value(other.hash, now)
 
 
-def take_back(
-    context: MigrationContext, ledger: Ledger[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+def undo_entries(
+    context: MigrationContext,
+    writer: JournalWriter[FileNote],
+    journal: Journal[FileNote],
+    verdicts: Sequence[EntryVerdict],
 ) -> Flow[None]:
     """Remove or restore the entries as these verdicts say."""
-    service, entries = journal.items[0].service, entries_of(journal)
-    formers = yield from _formers(ledger.records, journal, entries)
-    inherited: dict[tuple[str, int], tuple[_Claim, dict[str, EntryNote]]] = {}  # by the heir's file
+    service, entries = journal.items[0].service, index_entries(journal)
+    previous_values = yield from _read_previous_values(writer.records, journal, entries)
+    inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryNote]]] = {}  # by the heir's file
     for verdict in verdicts:
         for heir in verdict.heirs:
             _, own = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
             own[verdict.name] = entries[verdict.name]
     for heir, own in inherited.values():
-        yield from _inherit(ledger, heir, own, formers)
-    protected = (yield from ledger.records.read_protected(journal)).values()
+        yield from _hand_over_entries(writer, heir, own, previous_values)
+    protected = (yield from writer.records.read_protected(journal)).values()
     is_one_file = isinstance((yield from context.operations.serving(context.operations.terms())), RevisesMany)
     together: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
     done = 0
     for verdict in verdicts:
-        former = formers.get(verdict.name)
+        former = previous_values.get(verdict.name)
         if verdict.outcome == "restored" and former is not None:
             expires = entries[verdict.name].expires
             options = Options(None if expires is None else datetime.fromisoformat(expires))
@@ -204,81 +211,84 @@ def take_back(
                 yield from operations.set(ref, former, options)
         if verdict.outcome != "removed":
             done += 1
-            context.progress(Progress(Phase.TAKING_BACK, done, len(verdicts)))
+            context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
     for date, values in together.items():
         yield from context.operations.set_many(service, values, Options(date))
     removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
-    size = max(len(removed), 1) if is_one_file else _AT_ONCE
+    size = max(len(removed), 1) if is_one_file else _BATCH_SIZE
     for at in range(0, len(removed), size):
         part = removed[at : at + size]
         yield from context.operations.delete_many(service, part)
         for _ in part:
             done += 1
-            context.progress(Progress(Phase.TAKING_BACK, done, len(verdicts)))
+            context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
 
 
-def _claims(journal: Journal[FileNote], journals: Sequence[Journal[FileNote]]) -> dict[str, list[_Claim]]:
+def _find_claims(journal: Journal[FileNote], journals: Sequence[Journal[FileNote]]) -> dict[str, list[_EntryClaim]]:
     """The other migrations' records of this one's entries, those of the earliest first."""
-    service, names = journal.items[0].service, entries_of(journal).keys()
-    claims: dict[str, list[_Claim]] = {}
+    service, names = journal.items[0].service, index_entries(journal).keys()
+    claims: dict[str, list[_EntryClaim]] = {}
     for other in journals:
         for number, file in enumerate(other.items):
             if other.identity == journal.identity or file.service != service:
                 continue
             for note in file.entries:
                 if note.name in names:
-                    claims.setdefault(note.name, []).append(_Claim(other, number, note, file.after is not None))
+                    claims.setdefault(note.name, []).append(_EntryClaim(other, number, note, file.after is not None))
     return claims
 
 
-def _overwriting(
-    records: Records[FileNote],
-    prints: Fingerprints,
+def _find_overwriting_claims(
+    records: JournalReader[FileNote],
+    fingerprints: Fingerprints,
     journal: Journal[FileNote],
-    claims: Mapping[str, Sequence[_Claim]],
-) -> Flow[dict[str, list[_Claim]]]:
+    claims: Mapping[str, Sequence[_EntryClaim]],
+) -> Flow[dict[str, list[_EntryClaim]]]:
     """The claims of the migrations that have overwritten this one's values, and would restore them."""
-    following: dict[str, tuple[Journal[FileNote], list[_Claim]]] = {}  # by the next migration that wrote an entry
+    following: dict[str, tuple[Journal[FileNote], list[_EntryClaim]]] = {}  # by the next migration that wrote an entry
     for every in claims.values():
         later = [one for one in every if one.journal.identity > journal.identity and one.note.state != "unchanged"]
         for one in later:
             if one.journal.identity == later[0].journal.identity and one.note.state == "conflict":
                 following.setdefault(one.journal.identity, (one.journal, []))[1].append(one)
-    entries, found = entries_of(journal), dict[str, list[_Claim]]()
+    entries, found = index_entries(journal), dict[str, list[_EntryClaim]]()
     for other, own in following.values():
-        formers = yield from _formers(records, other, {one.note.name: one.note for one in own})
+        previous_values = yield from _read_previous_values(records, other, {one.note.name: one.note for one in own})
         for one in own:
-            former = formers.get(one.note.name)
-            if former is not None and prints.fit_value(entries[one.note.name].hash, former):
+            former = previous_values.get(one.note.name)
+            if former is not None and fingerprints.matches_value(entries[one.note.name].hash, former):
                 found.setdefault(one.note.name, []).append(one)
-        for former in formers.values():
+        for former in previous_values.values():
             former.wipe()
     return found
 
 
-def _formers(
-    records: Records[FileNote], journal: Journal[FileNote], entries: Mapping[str, EntryNote]
+def _read_previous_values(
+    records: JournalReader[FileNote], journal: Journal[FileNote], entries: Mapping[str, EntryNote]
 ) -> Flow[dict[str, Secret]]:
     """The values that the entries had before the migration overwrote them."""
     names = {notes.former_name(name): name for name, note in entries.items() if note.state == "conflict"}
     if not names:
         return {}
-    found = yield from records.kept_many(journal, list(names))
+    found = yield from records.read_saved_many(journal, list(names))
     return {names[kept]: value for kept, value in found.items()}
 
 
-def _inherit(
-    ledger: Ledger[FileNote], heir: _Claim, own: Mapping[str, EntryNote], formers: Mapping[str, Secret]
+def _hand_over_entries(
+    writer: JournalWriter[FileNote],
+    heir: _EntryClaim,
+    own: Mapping[str, EntryNote],
+    previous_values: Mapping[str, Secret],
 ) -> Flow[None]:
     """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
-    for name in own.keys() & formers.keys():
-        yield from ledger.keep(heir.journal, notes.former_name(name), formers[name])
+    for name in own.keys() & previous_values.keys():
+        yield from writer.save_value(heir.journal, notes.former_name(name), previous_values[name])
     file = heir.journal.items[heir.number]
     entries = tuple(
-        one._replace(state="conflict" if one.name in formers else "new", expires=own[one.name].expires)
+        one._replace(state="conflict" if one.name in previous_values else "new", expires=own[one.name].expires)
         if one.name in own
         else one
         for one in file.entries
     )
-    yield from keep_move(ledger, heir.journal)
-    yield from ledger.advance(heir.journal, heir.number, file._replace(entries=entries))
+    yield from save_move(writer, heir.journal)
+    yield from writer.update_item(heir.journal, heir.number, file._replace(entries=entries))

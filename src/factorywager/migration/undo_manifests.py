@@ -11,13 +11,13 @@ from ..flow import Flow, Work
 from ..model import Secret
 from . import drafts, notes
 from .checkout import is_below
-from .kept import keep_move
-from .undo_entries import Prospect, UndoneItem
+from .kept import save_move
+from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
     from ..ledger.journal import Journal
-    from ..ledger.ledger import Ledger
-    from ..ledger.records import Records
+    from ..ledger.ledger import JournalWriter
+    from ..ledger.records import JournalReader
     from ..project.manifest_file import ManifestChange
     from .notes import FileNote
     from .transaction import MigrationContext
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 _Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]
 
 
-def take_back_manifests(
+def undo_manifests(
     context: MigrationContext,
-    records: Records[FileNote],
+    records: JournalReader[FileNote],
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
-    target: Ledger[FileNote] | Prospect,
+    target: JournalWriter[FileNote] | DryRunState,
 ) -> Flow[list[UndoneItem]]:
     """Undo each manifest that nobody has changed since, and that the rest of its import does not need.
 
@@ -40,25 +40,27 @@ def take_back_manifests(
         target: a `DryRunState` for a dry run.
     """
     services = {one.items[0].service for one in journals if one.identity != journal.identity}
-    made: dict[str, UndoneItem] = {}
-    for file in reversed((yield from notes.side_files(records, journal))):
+    items: dict[str, UndoneItem] = {}
+    for file in reversed((yield from notes.read_side_files(records, journal))):
         if file.private and journal.items[0].service in services:
             continue
         heir = None if file.private else _find_heir(file, journal, journals)
         outcome: _Outcome = "kept"
         if heir is None:
-            act = partial(_rehearse, file, target) if isinstance(target, Prospect) else file.take_back
+            act = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
             outcome = yield Work(act, context.operations.terms().deadline)
-        elif not isinstance(target, Prospect):
-            yield from keep_move(target, heir)  # its manifests are kept under their present paths from here on
-            own = yield from notes.side_files(records, heir)
-            yield from target.keep(heir, notes.BESIDE_NAME, Secret(notes.encoded([*dict.fromkeys([file, *own])])))
-        if not file.private and (outcome != "untouched" or file.path not in made):
+        elif not isinstance(target, DryRunState):
+            yield from save_move(target, heir)  # its manifests are kept under their present paths from here on
+            own = yield from notes.read_side_files(records, heir)
+            yield from target.save_value(
+                heir, notes.SIDE_FILES_NAME, Secret(notes.encode_side_files([*dict.fromkeys([file, *own])]))
+            )
+        if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
-            made[file.path] = UndoneItem(
+            items[file.path] = UndoneItem(
                 "file", os.path.relpath(file.path), outcome, reason if outcome == "kept" else None
             )
-    return [*reversed(made.values())]
+    return [*reversed(items.values())]
 
 
 def _find_heir(
@@ -67,15 +69,15 @@ def _find_heir(
     """The next migration of the same import with files that this manifest applies to; it takes the manifest over."""
     batch, folder = journal.items[0].batch, os.path.dirname(file.path)
     later = [one for one in journals if batch and one.items[0].batch == batch and one.identity > journal.identity]
-    return next((one for one in later if any(is_below(path, folder) for path in notes.paths(one))), None)
+    return next((one for one in later if any(is_below(path, folder) for path in notes.list_paths(one))), None)
 
 
-def _rehearse(file: ManifestChange, prospect: Prospect) -> _Outcome:
-    """The outcome of `ManifestChange.take_back`."""
-    now = prospect.files[file.path] if file.path in prospect.files else drafts.read(file.path)
+def _simulate_undo(file: ManifestChange, dry_run_state: DryRunState) -> _Outcome:
+    """The outcome of `ManifestChange.undo`."""
+    now = dry_run_state.files[file.path] if file.path in dry_run_state.files else drafts.read(file.path)
     if now is None or now == file.before:
         return "untouched"
     if now != file.after:
         return "kept"
-    prospect.files[file.path] = file.before
+    dry_run_state.files[file.path] = file.before
     return "removed" if file.before is None else "restored"

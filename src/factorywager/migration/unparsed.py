@@ -9,15 +9,15 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.indirect_values import instruction
-from ..formats.classification import passwords_in_commands, suspect
-from ..scan.unknown import secrets_in
+from ..detection.indirect_values import describe_indirect_value
+from ..formats.classification import find_command_passwords, find_suspicion
+from ..scan.unknown import find_possible_secrets
 
 if TYPE_CHECKING:
     from ..project.value_files import ValueFile
 
-_LONGEST: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
-_SEALED: Final = ("keepass", "1password", "authenticator")
+_MAX_BYTES: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
+_OPAQUE_FORMATS: Final = ("keepass", "1password", "authenticator")
 _WORD: Final = re.compile(r"""(?:(?P<name>[\w-]+)=)?(?P<value>[^\s"'=\\]+)""")
 
 
@@ -28,46 +28,46 @@ class UnparsedSecret(NamedTuple):
     reason: str
 
 
-def unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
+def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
     """The first such secret of each line.
 
     .. versionadded:: 1.4
     """
-    if source.format is None or source.format.name in _SEALED or len(source.raw) > _LONGEST:
+    if source.format is None or source.format.name in _OPAQUE_FORMATS or len(source.raw) > _MAX_BYTES:
         return []
     if source.is_encrypted:
         return []
     rest = bytearray(source.raw)
     for found in source.found:
-        if found.origin is None and instruction(found.value.strip()) is not None:
+        if found.origin is None and describe_indirect_value(found.value.strip()) is not None:
             continue  # it stays, with the secret that may be a part of it
         for place in found.places:
             rest[place.begin : place.end] = b" " * (place.end - place.begin)
-    said = {text for found in source.found for text in (found.value, *found.others)}
+    known_values = {text for found in source.found for text in (found.value, *found.others)}
     lines: dict[int, str] = {}
-    for begin, end, reason in _hits(bytes(rest)):
-        if source.raw[begin:end].decode(errors="replace") not in said:
+    for begin, end, reason in _find_hits(bytes(rest)):
+        if source.raw[begin:end].decode(errors="replace") not in known_values:
             lines.setdefault(source.raw.count(b"\n", 0, begin) + 1, reason)
     return [UnparsedSecret(line, reason) for line, reason in sorted(lines.items())]
 
 
-def without_secrets(text: str) -> str:
+def redact_secrets(text: str) -> str:
     """A line with ``…`` in the place of each likely secret, so that it can be shown."""
 
-    def hidden(word: re.Match[str]) -> str:
-        is_secret = suspect((word["name"] or "").lstrip("-"), word["value"]) is not None
+    def redact(word: re.Match[str]) -> str:
+        is_secret = find_suspicion((word["name"] or "").lstrip("-"), word["value"]) is not None
         return word[0].removesuffix(word["value"]) + "…" if is_secret else word[0]
 
-    data = _WORD.sub(hidden, text).encode(errors="replace")
+    data = _WORD.sub(redact, text).encode(errors="replace")
     left = len(data)
-    for begin, end, _ in sorted(_hits(data), reverse=True):
+    for begin, end, _ in sorted(_find_hits(data), reverse=True):
         data = data[:begin] + "…".encode() + data[min(end, left) :]
         left = begin
     return data.decode(errors="replace")
 
 
-def _hits(data: bytes) -> Iterator[tuple[int, int, str]]:
-    for hit in secrets_in(data):
+def _find_hits(data: bytes) -> Iterator[tuple[int, int, str]]:
+    for hit in find_possible_secrets(data):
         yield hit.begin, hit.end, hit.kind
-    for begin, end in passwords_in_commands(data.decode("latin-1")):  # so that offsets are those of bytes
+    for begin, end in find_command_passwords(data.decode("latin-1")):  # so that offsets are those of bytes
         yield begin, end, "option of a command"

@@ -15,14 +15,14 @@ from ..model import Ref, Secret
 from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.header import remove_header
-from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
-from ..project.dotenv.loaders import LOADERS, Loader
-from ..project.dotenv.values import is_unresolved, list_parts, unquote_template
+from ..project.dotenv.lines import DotenvLine, index_lines, name_shadowed_entry
+from ..project.dotenv.loaders import LOADERS, DotenvLoader
+from ..project.dotenv.values import list_used_variables, needs_op, unquote_template
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
-from .importing.spelling import read_spelling
-from .merging_edits import Statement, has_stand_ins, join_statements, split_statements
+from .importing.spelling import parse_written_value
+from .merging_edits import DotenvStatement, has_stand_ins, join_statements, split_statements
 
 if TYPE_CHECKING:
     from ..project.project import Project
@@ -31,35 +31,35 @@ if TYPE_CHECKING:
 _BY_SYNTAX: Final = {each.syntax: each for each in LOADERS.values()}
 
 
-class Place(NamedTuple):
+class StoredEntry(NamedTuple):
     """An entry, and its store if a reference names one."""
 
     store: str | None
     ref: Ref
 
 
-class Mark(NamedTuple):
+class StandIn(NamedTuple):
     """A line that stands for a stored value.
 
     Attributes:
-        number: its index in `DotenvFile.statements`.
+        number: its index in `FileWithStandIns.statements`.
         places: the entries that may have the value, the strongest first.
         is_foreign: whether the line names another project's service, which `run` would not read either.
         is_template: whether the stored text has ``${NAME}`` for the loader to expand.
         is_declared: whether `run` takes its value from the declaration, wherever the line points.
-        is_shadowed: see `Line.is_shadowed`.
+        is_shadowed: see `DotenvLine.is_shadowed`.
     """
 
     number: int
     variable: str
-    places: Sequence[Place]
+    places: Sequence[StoredEntry]
     is_foreign: bool = False
     is_template: bool = False
     is_declared: bool = False
     is_shadowed: bool = False
 
 
-class DotenvFile(NamedTuple):
+class FileWithStandIns(NamedTuple):
     """A dotenv or configuration file, with its lines that stand for stored values (``marks``).
 
     Attributes:
@@ -69,8 +69,8 @@ class DotenvFile(NamedTuple):
 
     path: str
     raw: bytes
-    statements: Sequence[Statement]
-    marks: Sequence[Mark]
+    statements: Sequence[DotenvStatement]
+    marks: Sequence[StandIn]
     loaders: Sequence[str] | None
     project: Project | None = None
 
@@ -87,7 +87,7 @@ class WriteBack(NamedTuple):
         unsourceable: those of `written` whose quoting suits the project's loaders, but not a shell.
     """
 
-    file: DotenvFile
+    file: FileWithStandIns
     after: bytes
     written: Sequence[str]
     problems: Mapping[str, str]
@@ -96,9 +96,9 @@ class WriteBack(NamedTuple):
     def __repr__(self) -> str:
         return f"WriteBack({self.file.path!r})"
 
-    def rehearse(self) -> None:
+    def check_writable(self) -> None:
         """Raise the errors that `write` would raise, as far as they can be known."""
-        drafts.rehearse(self._draft(), self.after)
+        drafts.check_rewrite(self._draft(), self.after)
 
     def write(self) -> None:
         """Change the file in one step, unless another program has changed it."""
@@ -108,12 +108,12 @@ class WriteBack(NamedTuple):
         draft.swap(self.file.raw)
 
     def _draft(self) -> FileDraft:
-        return drafts.draft(self.file.path, "0-0", crc32(os.fsencode(os.path.basename(self.file.path))), "old")
+        return drafts.make_draft(self.file.path, "0-0", crc32(os.fsencode(os.path.basename(self.file.path))), "old")
 
 
 def read_dotenvs(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[DotenvFile]:
+) -> list[FileWithStandIns]:
     """The dotenv files of a project and its apps.
 
     Args:
@@ -133,18 +133,18 @@ def read_dotenvs(
         raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
         if raw is not None:
             project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
-            file = DotenvFile(path, raw, split_statements(raw), (), loaders, project)
+            file = FileWithStandIns(path, raw, split_statements(raw), (), loaders, project)
             files.append(file._replace(marks=_find_marks(file, folder)))
     return files
 
 
 def mark_outdated(
-    file: DotenvFile,
-    before: DotenvFile,
+    file: FileWithStandIns,
+    before: FileWithStandIns,
     delivered: Mapping[str, Secret | str],
-    loaders: Sequence[Loader],
+    loaders: Sequence[DotenvLoader],
     changed: Container[Ref],
-) -> list[Mark]:
+) -> list[StandIn]:
     """Marks for the lines that undoing gives another value than the one that `run` delivers now.
 
     Args:
@@ -154,9 +154,9 @@ def mark_outdated(
     lines = {one.line.name: (number, one) for number, one in enumerate(file.statements) if one.line and one.has_value}
     by_hand = {one.line.name for one in before.statements if one.line and one.has_value}
 
-    def is_outdated(mark: Mark, statement: Statement) -> bool:
-        is_built = not (mark.is_template or lines.keys().isdisjoint(list_parts(statement.text)))
-        if is_built or is_unresolved(statement.text):  # only `op` knows this line's value
+    def is_outdated(mark: StandIn, statement: DotenvStatement) -> bool:
+        is_built = not (mark.is_template or lines.keys().isdisjoint(list_used_variables(statement.text)))
+        if is_built or needs_op(statement.text):  # only `op` knows this line's value
             return any(place.ref in changed for place in mark.places)
         return not _has_value(statement, delivered[mark.variable], loaders)
 
@@ -168,20 +168,25 @@ def mark_outdated(
 
 
 def plan_write_back(
-    file: DotenvFile, delivered: Mapping[str, Secret | str], referred: Mapping[Place, Secret], loaders: Sequence[Loader]
+    file: FileWithStandIns,
+    delivered: Mapping[str, Secret | str],
+    referred: Mapping[StoredEntry, Secret],
+    loaders: Sequence[DotenvLoader],
 ) -> WriteBack:
-    """The file with the values of `MarkValues` in place of its marks, and without the comment that explains those."""
+    """The file with the values of `StandInValues` in place of its marks, and without the comment that
+    explains those.
+    """
     statements, written, problems, unsourceable = list(file.statements), [], {}, []
     for mark in file.marks:
         value = delivered.get(mark.variable) if mark.is_declared else None
         if value is None and mark.is_foreign:
-            value = describe_foreign_mark(mark)
+            value = describe_foreign_stand_in(mark)
         if value is None:
             missing = "not found in the store" if mark.places else "the line does not match any known secret"
             value = next((referred[place] for place in mark.places if place in referred), missing)
         if isinstance(value, str):
             problems[mark.variable] = value
-        elif (text := _spell_value(value, loaders, is_template=mark.is_template)) is not None:
+        elif (text := _quote_value(value, loaders, is_template=mark.is_template)) is not None:
             statements[mark.number] = _assign_value(statements[mark.number], text)
             written.append(mark.variable)
             if not mark.is_template and not _suits_shell(text, value):
@@ -195,13 +200,13 @@ def plan_write_back(
     return WriteBack(file, after, [*dict.fromkeys(written)], problems, unsourceable)
 
 
-def _has_value(statement: Statement, value: Secret | str, loaders: Sequence[Loader]) -> bool:
+def _has_value(statement: DotenvStatement, value: Secret | str, loaders: Sequence[DotenvLoader]) -> bool:
     """Whether a restored line has this value, or refers to a value that is kept elsewhere."""
     assert statement.line is not None  # it has a value
     name, written = statement.line.name, statement.line.text
     if SCHEME in written:
         return True
-    readings = {unquote_template(written), *(read_spelling(each, written) for each in loaders)}
+    readings = {unquote_template(written), *(parse_written_value(each, written) for each in loaders)}
     with suppress(FactoryWagerError):
         readings.add(dotenv.read_values(os.fsencode(statement.text), name, os.environ).get(name))
     return isinstance(value, Secret) and os.fsdecode(bytes(value.bytes)) in readings
@@ -218,7 +223,7 @@ def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Seq
                 yield os.path.join(folder, name), None
 
 
-def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
+def _find_marks(file: FileWithStandIns, folder: str) -> list[StandIn]:
     lines = [(number, one.line) for number, one in enumerate(file.statements) if one.line is not None]
     assigned = {line.name for _, line in lines if line.form != "comment"}
     project, marks = file.project, []
@@ -226,10 +231,10 @@ def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
     is_foreign = cache(lambda service: is_foreign_service(project or load_project(folder), service))
     for number, line in lines:
         if line.form == "reference":
-            mark = Mark(number, line.name, _list_declared(line, project))
+            mark = StandIn(number, line.name, _list_declared(line, project))
         elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
-            places = list_named_places(line.text.strip("'\""))
-            mark = Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
+            places = list_referenced_entries(line.text.strip("'\""))
+            mark = StandIn(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
         else:
             continue
         if project is not None and line.name in declared:
@@ -250,29 +255,29 @@ def is_foreign_service(project: Project | None, service: str) -> bool:
     return not (service in own or service.rpartition("/")[0] in own or Trust().is_allowed(project))
 
 
-def describe_foreign_mark(mark: Mark) -> str:
-    """Why a mark that `Mark.is_foreign` gets no value, and what to do."""
+def describe_foreign_stand_in(mark: StandIn) -> str:
+    """Why a mark that `StandIn.is_foreign` gets no value, and what to do."""
     return f"the secret belongs to another project (to use it anyway, add --service {mark.places[0].ref.service})"
 
 
-def list_named_places(reference: str) -> list[Place]:
+def list_referenced_entries(reference: str) -> list[StoredEntry]:
     """The entry that a reference names; none if it is malformed, or names a field or a version."""
     try:
         ref, store, field, version = parse(reference)
     except CorruptError:
         return []
-    return [Place(store, ref)] if field is None and version is None else []
+    return [StoredEntry(store, ref)] if field is None and version is None else []
 
 
-def _list_declared(line: Line, project: Project | None) -> list[Place]:
+def _list_declared(line: DotenvLine, project: Project | None) -> list[StoredEntry]:
     declaration = None if project is None else project.manifest.declarations.get(line.name)
     if project is None or declaration is None:
         return []
     entry = name_shadowed_entry(declaration.entry) if line.is_shadowed else declaration.entry
-    return [Place(None, Ref(service, entry)) for service in project.manifest.services_of(line.name)]
+    return [StoredEntry(None, Ref(service, entry)) for service in project.manifest.services_of(line.name)]
 
 
-def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool) -> str | None:
+def _quote_value(value: Secret, loaders: Sequence[DotenvLoader], *, is_template: bool) -> str | None:
     """The text after ``NAME=`` from which each loader reads exactly this value; ``None`` if there is none.
 
     No search can tell who types ``source .env``, or which loader comes later.  So of several such texts, it is one
@@ -293,20 +298,24 @@ def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool)
     agreement = {}
     for written in dict.fromkeys(spellings):
         line = index_lines(f"A={written}").get("A")
-        if line is not None and line.text == written and all(read_spelling(each, written) == text for each in loaders):
-            readings = [read_spelling(each, written) for each in _BY_SYNTAX.values()]
+        if (
+            line is not None
+            and line.text == written
+            and all(parse_written_value(each, written) == text for each in loaders)
+        ):
+            readings = [parse_written_value(each, written) for each in _BY_SYNTAX.values()]
             agreement[written] = (_suits_shell(written, value), readings.count(text))
     return max(agreement, key=agreement.__getitem__, default=None)
 
 
 def _suits_shell(written: str, value: Secret) -> bool:
-    return read_spelling(_BY_SYNTAX["shell"], written) == bytes(value.bytes).decode()
+    return parse_written_value(_BY_SYNTAX["shell"], written) == bytes(value.bytes).decode()
 
 
-def _assign_value(statement: Statement, written: str) -> Statement:
+def _assign_value(statement: DotenvStatement, written: str) -> DotenvStatement:
     line, text = statement.line, statement.text
     assert line is not None  # it is a mark
     begin, end = line.span
     head = text[begin:end].removeprefix("#").lstrip(" \t")
     head = head[: len(head) - len(head.partition(line.name)[2].lstrip(" \t=:"))]
-    return Statement(text[:begin] + head + written + text[end:], statement.end, None)
+    return DotenvStatement(text[:begin] + head + written + text[end:], statement.end, None)

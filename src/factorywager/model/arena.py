@@ -35,10 +35,10 @@ class Arena:
         self._used = 0
         self._view = memoryview(bytearray())  # the pages that may be touched
         self._finalizer = weakref.finalize(self, _zero, self._view)
-        self._secret = _secret_mapping(size)
-        self._refused = False
+        self._secret = _map_secret_memory(size)
+        self._growth_denied = False
         if not self._grow(1):
-            self._lock()
+            self._use_locked_pages()
 
     @property
     def hidden(self) -> bool:
@@ -50,32 +50,32 @@ class Arena:
         begin, end = self._used, self._used + len(value)
         if end > self._size:
             return None
-        if self._refused or (end > len(self._view) and not self._grow(end)):
+        if self._growth_denied or (end > len(self._view) and not self._grow(end)):
             if begin:
-                self._refused = True
+                self._growth_denied = True
                 return None
-            self._lock()
+            self._use_locked_pages()
         self._view[begin:end] = value
         self._used = end
         return slice(begin, end)
 
-    def reader(self, place: slice) -> Callable[[], str]:
+    def reader(self, region: slice) -> Callable[[], str]:
         """A function that returns what lies in a place, as text, without running any Python code.
 
         It reads the bytes that are there when it is called, so the caller must know whether they are still the value.
         It raises `UnicodeDecodeError` if they are not text.
         """
-        return partial(str, self._view[place], "utf-8")
+        return partial(str, self._view[region], "utf-8")
 
-    def holds(self, place: slice, value: memoryview) -> bool:
+    def holds(self, region: slice, value: memoryview) -> bool:
         """Whether the value at that place is this one, compared in constant time."""
         from hmac import compare_digest
 
-        return compare_digest(self._view[place], value)
+        return compare_digest(self._view[region], value)
 
-    def wipe(self, place: slice) -> None:
+    def wipe(self, region: slice) -> None:
         """Zero one value; its place is reused after `clear`."""
-        self._view[place] = bytes(place.stop - place.start)
+        self._view[region] = bytes(region.stop - region.start)
 
     def clear(self) -> None:
         """Zero everything and start over."""
@@ -86,22 +86,22 @@ class Arena:
         """In a forked child: unmap the pages shared with the parent, without changing the parent's values."""
         self._finalizer.detach()
         if self._secret is not None:
-            _cover(self._secret)
+            _replace_with_zero_pages(self._secret)
         self._used = 0
 
-    def _grow(self, least: int) -> bool:
+    def _grow(self, min_size: int) -> bool:
         """Get hidden pages for so many bytes; returns whether the kernel gives them."""
         if self._secret is None:
             return False
-        view = memoryview(self._secret)[: -(-least // mmap.PAGESIZE) * mmap.PAGESIZE]
-        given = _is_given(view[len(self._view) :])
-        if given:
+        view = memoryview(self._secret)[: -(-min_size // mmap.PAGESIZE) * mmap.PAGESIZE]
+        granted = _prefault_pages(view[len(self._view) :])
+        if granted:
             self._use(view)
-        return given
+        return granted
 
-    def _lock(self) -> None:
+    def _use_locked_pages(self) -> None:
         """Use locked pages from now on; the arena is empty."""
-        self._secret, self._refused = None, False
+        self._secret, self._growth_denied = None, False
         self._locked = LockedBuffer(self._size)
         self._use(self._locked.view)
 
@@ -112,7 +112,7 @@ class Arena:
         self._finalizer = weakref.finalize(self, _zero, view)
 
 
-def _secret_mapping(size: int) -> mmap.mmap | None:
+def _map_secret_memory(size: int) -> mmap.mmap | None:
     if sys.platform != "linux":
         return None
     libc = ctypes.CDLL(None, use_errno=True)
@@ -128,7 +128,7 @@ def _secret_mapping(size: int) -> mmap.mmap | None:
         os.close(descriptor)
 
 
-def _is_given(pages: memoryview) -> bool:
+def _prefault_pages(pages: memoryview) -> bool:
     """Fault in new pages by reading /dev/zero into them, so that a denial is EFAULT instead of SIGBUS."""
     try:
         with open("/dev/zero", "rb", buffering=0) as zeros:
@@ -137,7 +137,7 @@ def _is_given(pages: memoryview) -> bool:
         return False
 
 
-def _cover(mapping: mmap.mmap) -> None:
+def _replace_with_zero_pages(mapping: mmap.mmap) -> None:
     """Put empty private pages over a mapping's addresses, so that views of it read zeros instead of faulting."""
     first = ctypes.c_char.from_buffer(mapping)
     address = ctypes.addressof(first)

@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-RECORD: Final = "build.json"
+BUILD_FILE: Final = "build.json"
 """The file in which a wheel (inside the package) or a source archive (at its root) describes its build."""
 
 _HEAD: Final = "# branch.oid "
@@ -36,7 +36,7 @@ def find_build(package: str, run_git: RunGit) -> Build:
     .. versionadded:: 1.4
     """
     try:
-        with open(os.path.join(package, RECORD), encoding="utf-8") as file:
+        with open(os.path.join(package, BUILD_FILE), encoding="utf-8") as file:
             record = json.load(file)
         return Build(*(record[name] for name in Build._fields))
     except FileNotFoundError:

@@ -14,7 +14,7 @@ from .settings import PREFIX
 # They are the variables that sudo never lets through (sudo 1.9, env.c, `initial_badenv_table`), except those for
 # terminals, locales and name servers, and those in the manuals of git, npm, Node, Java, .NET, PHP, Go, Rust, make,
 # less, kubectl and others.
-_OF_CODE: Final = """
+_CODE_VARIABLES: Final = """
     PATH PATHEXT COMSPEC SHELL HOME USERPROFILE XDG_CONFIG_HOME XDG_CONFIG_DIRS XDG_DATA_DIRS LIBPATH SHLIB_PATH
     GCONV_PATH OPENSSL_CONF OPENSSL_MODULES OPENSSL_ENGINES GIO_EXTRA_MODULES GTK_MODULES ENV BASH_ENV SHELLOPTS
     BASHOPTS PS4 PROMPT_COMMAND IFS CDPATH FPATH ZDOTDIR NULLCMD READNULLCMD PYTHONPATH PYTHONHOME PYTHONSTARTUP
@@ -38,7 +38,7 @@ _OF_CODE: Final = """
 """
 
 # These decide to which server a program sends the user's login, or which certificates it trusts.
-_OF_LOGINS: Final = """
+_CREDENTIAL_VARIABLES: Final = """
     DOCKER_HOST OP_CONNECT_HOST DOPPLER_API_HOST INFISICAL_API_URL INFISICAL_DOMAIN CONJUR_APPLIANCE_URL
     AZURE_AUTHORITY_HOST AZURE_KEYVAULT_URL HTTP_PROXY HTTPS_PROXY ALL_PROXY TWINE_REPOSITORY_URL
     SSLKEYLOGFILE SSL_CERT_FILE SSL_CERT_DIR CURL_HOME CURL_CA_BUNDLE REQUESTS_CA_BUNDLE AWS_CA_BUNDLE PIP_CERT
@@ -46,20 +46,20 @@ _OF_LOGINS: Final = """
     NPM_CONFIG_CAFILE NPM_CONFIG_STRICT_SSL GIT_SSL_NO_VERIFY GIT_SSL_CAINFO GIT_SSL_CAPATH CARGO_HTTP_CAINFO
     DENO_CERT PYTHONHTTPSVERIFY GRPC_PROXY GRPC_DEFAULT_SSL_ROOTS_FILE_PATH
 """
-_OF_OPENBAO: Final = """
+_OPENBAO_SUFFIXES: Final = """
     ADDR AGENT_ADDR PROXY_ADDR HTTP_PROXY CACERT CACERT_BYTES CAPATH SKIP_VERIFY TLS_SERVER_NAME SRV_LOOKUP HEADERS
     CONFIG_PATH TOKEN_PATH
 """
 
 _NAMES: Final = frozenset(
     [
-        *_OF_CODE.split(),
-        *_OF_LOGINS.split(),
+        *_CODE_VARIABLES.split(),
+        *_CREDENTIAL_VARIABLES.split(),
         *("XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME"),  # an inner `fw` finds its permissions and vault there
-        *(f"{who}_{name}" for who in ("BAO", "VAULT") for name in _OF_OPENBAO.split()),
+        *(f"{who}_{name}" for who in ("BAO", "VAULT") for name in _OPENBAO_SUFFIXES.split()),
     ]
 )
-_BEGINNINGS: Final = (
+_PREFIXES: Final = (
     *("LD_", "_RLD", "DYLD_", "LDR_", "BASH_FUNC_", "LUA_INIT", "CORECLR_", "COR_", "GIT_CONFIG"),
     "CLOUDSDK_API_ENDPOINT_OVERRIDES_",
     PREFIX,  # our own: which store, and so which server, is asked
@@ -69,4 +69,4 @@ _BEGINNINGS: Final = (
 def is_dangerous(variable: str) -> bool:
     """Whether it decides what programs run, or where they send logins; Windows and npm ignore case."""
     name = variable.upper()
-    return name in _NAMES or name.startswith(_BEGINNINGS)
+    return name in _NAMES or name.startswith(_PREFIXES)

@@ -7,11 +7,11 @@ from typing import Any
 _MISSING = object()
 
 
-class InvalidError(ValueError):
+class InvalidValueError(ValueError):
     """A value is not of its type.  The text is a clause about the value: ``is not a number``."""
 
 
-def field_of(stored: bytes, pointer: str) -> bytes:
+def extract_field(stored: bytes, pointer: str) -> bytes:
     """Return the field that a JSON pointer (RFC 6901) selects: a string as it is, anything else as JSON.
 
     An INI document is treated as an object of sections, each of which is an object of strings.
@@ -23,26 +23,26 @@ def field_of(stored: bytes, pointer: str) -> bytes:
 
     try:
         # numbers as they are written: 1.10 would become 1.1, and a long account number a power of ten
-        found: Any = json.loads(stored, parse_int=_Number, parse_float=_Number, parse_constant=_Number)
+        node: Any = json.loads(stored, parse_int=_Number, parse_float=_Number, parse_constant=_Number)
     except (ValueError, RecursionError):
-        found = _sections(stored)
+        node = _parse_ini(stored)
     for step in pointer.split("/")[1:]:
-        found = _step(found, step.replace("~1", "/").replace("~0", "~"))
-        if found is _MISSING:
-            raise InvalidError(f"has no field {pointer}")
-    if found is None:
-        raise InvalidError(f"has null in the field {pointer}")
-    if isinstance(found, str):
-        text: str = found
+        node = _get_child(node, step.replace("~1", "/").replace("~0", "~"))
+        if node is _MISSING:
+            raise InvalidValueError(f"has no field {pointer}")
+    if node is None:
+        raise InvalidValueError(f"has null in the field {pointer}")
+    if isinstance(node, str):
+        text: str = node
     else:
-        text = json.dumps(_plain(found), ensure_ascii=False, separators=(",", ":"))
+        text = json.dumps(_convert_numbers(node), ensure_ascii=False, separators=(",", ":"))
     try:
         return text.encode()
     except UnicodeEncodeError:
-        raise InvalidError(f"has invalid Unicode (an unpaired surrogate) in the field {pointer}") from None
+        raise InvalidValueError(f"has invalid Unicode (an unpaired surrogate) in the field {pointer}") from None
 
 
-def _sections(stored: bytes) -> Any:
+def _parse_ini(stored: bytes) -> Any:
     from configparser import Error, RawConfigParser
 
     parser = RawConfigParser(strict=False)
@@ -50,7 +50,7 @@ def _sections(stored: bytes) -> Any:
     try:
         parser.read_string(stored.decode())
     except (Error, ValueError):
-        raise InvalidError("is not JSON or INI, so a field cannot be selected") from None
+        raise InvalidValueError("is not JSON or INI, so a field cannot be selected") from None
     return {name: dict(section) for name, section in parser.items()}
 
 
@@ -60,22 +60,22 @@ class _Number(str):
     __slots__ = ()
 
 
-def _step(found: Any, name: str) -> Any:
-    if isinstance(found, dict):
-        return found.get(name, _MISSING)
-    if isinstance(found, list) and name.isascii() and name.isdecimal() and (name == "0" or name[0] != "0"):
-        return found[int(name)] if int(name) < len(found) else _MISSING
+def _get_child(node: Any, name: str) -> Any:
+    if isinstance(node, dict):
+        return node.get(name, _MISSING)
+    if isinstance(node, list) and name.isascii() and name.isdecimal() and (name == "0" or name[0] != "0"):
+        return node[int(name)] if int(name) < len(node) else _MISSING
     return _MISSING
 
 
-def _plain(found: Any) -> Any:
+def _convert_numbers(node: Any) -> Any:
     """The same with Python's numbers, for a part that is written as JSON again."""
-    if isinstance(found, dict):
-        return {key: _plain(value) for key, value in found.items()}
-    if isinstance(found, list):
-        return [_plain(value) for value in found]
-    if isinstance(found, _Number):
+    if isinstance(node, dict):
+        return {key: _convert_numbers(value) for key, value in node.items()}
+    if isinstance(node, list):
+        return [_convert_numbers(value) for value in node]
+    if isinstance(node, _Number):
         import json
 
-        return json.loads(found)
-    return found
+        return json.loads(node)
+    return node

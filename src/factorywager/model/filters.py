@@ -7,7 +7,7 @@ from typing import Final
 
 from ..errors import TooLongError
 
-_LONGEST: Final = 1 << 24  # characters; a variable has at most 128 KiB (execve(2)), and files are made of values too
+_MAX_LENGTH: Final = 1 << 24  # characters; a variable has at most 128 KiB (execve(2)), and files are made of values too
 
 
 def _percent(value: str) -> str:
@@ -41,15 +41,15 @@ FILTERS: Final[Mapping[str, Callable[[str], str]]] = {
     "shell": _shell,  # POSIX.1, 2.2: in quotes where they are needed
 }
 
-KNOWN: Final = ", ".join(FILTERS)  # as errors list them
+FILTER_NAMES: Final = ", ".join(FILTERS)  # as errors list them
 
 
-def unknown_in(names: Iterable[str]) -> str | None:
+def find_unknown_filter(names: Iterable[str]) -> str | None:
     """The first of these names that is not a filter's; ``None`` if all are."""
     return next((name for name in names if name not in FILTERS), None)
 
 
-def filtered(value: str, names: Iterable[str]) -> str:
+def apply_filters(value: str, names: Iterable[str]) -> str:
     """The value after these filters, in order.
 
     Raises:
@@ -66,5 +66,5 @@ def check_length(characters: int) -> None:
     Raises:
         TooLongError: a text that contains values may not have so many characters.
     """
-    if characters > _LONGEST:
-        raise TooLongError(f"the text would exceed {_LONGEST:,} characters after substituting values")
+    if characters > _MAX_LENGTH:
+        raise TooLongError(f"the text would exceed {_MAX_LENGTH:,} characters after substituting values")

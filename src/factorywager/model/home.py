@@ -48,9 +48,9 @@ def default_home(settings: Settings | None = None) -> str:
     """
     given = (settings or Settings.current()).home
     if given == "~" or (given and given.startswith(("~/", f"~{os.sep}"))):  # from where no shell has expanded it
-        given = _user_home() + given[1:]
+        given = _require_user_home() + given[1:]
     try:
-        return os.path.realpath(given or _data_directory(os.environ) or _user_home())
+        return os.path.realpath(given or _data_directory(os.environ) or _require_user_home())
     except OSError as error:  # a relative path, and the working directory is gone
         raise UnavailableError(
             f"cannot determine the vault directory: {(error.strerror or 'unknown error').lower()}",
@@ -59,16 +59,16 @@ def default_home(settings: Settings | None = None) -> str:
         ) from None
 
 
-def plain_home() -> str:
+def default_home_without_env() -> str:
     """What `default_home` is for a process that has no variables but HOME.
 
     Raises:
         UnavailableError: the user has no home directory.
     """
-    return _data_directory({}) or _user_home()
+    return _data_directory({}) or _require_user_home()
 
 
-def records_home(room: str, store: str) -> str:
+def records_home(kind: str, store: str) -> str:
     """Return the directory that holds one kind of records about a store's secrets.
 
     Args:
@@ -77,10 +77,10 @@ def records_home(room: str, store: str) -> str:
     Raises:
         UnavailableError: the user has no home directory.
     """
-    return f"{default_home()}{os.sep}{room}{os.sep}{store}"
+    return f"{default_home()}{os.sep}{kind}{os.sep}{store}"
 
 
-def _user_home() -> str:
+def _require_user_home() -> str:
     home = user_home()
     if home is None:
         raise UnavailableError(

@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from importlib.metadata import Distribution
 
 _PACKAGE: Final = "factorywager"
-_EVERYTHING: Final = "cli"  # the extra of the documented installation
-_REQUIRED: Final = re.compile(r"([\w.-]+)[^;]*;.*\bextra *== *[\"']([\w-]+)[\"']")
+_CLI_EXTRA: Final = "cli"  # the extra of the documented installation
+_EXTRA_REQUIREMENT: Final = re.compile(r"([\w.-]+)[^;]*;.*\bextra *== *[\"']([\w-]+)[\"']")
 # What may be a token: all before the host of a web address; SSH needs the name of a user.
-_LOGIN: Final = re.compile(r"(?:(?<=https://)|(?<=http://))[^/@]*@|(?<=://)[^/@]*:[^/@]*@")
+_URL_CREDENTIALS: Final = re.compile(r"(?:(?<=https://)|(?<=http://))[^/@]*@|(?<=://)[^/@]*:[^/@]*@")
 
-_OWNERS: Final = ((("pipx",), "pipx_metadata.json"), (("uv", "tool"), "uv-receipt.toml"))
+_TOOL_INSTALLERS: Final = ((("pipx",), "pipx_metadata.json"), (("uv", "tool"), "uv-receipt.toml"))
 
 
-def with_extra(extra: str) -> str:
+def format_extra_hint(extra: str) -> str:
     """A hint that installs an extra beside those that are installed.
 
     .. versionadded:: 1.4
@@ -37,35 +37,37 @@ def with_extra(extra: str) -> str:
         installed = distribution(_PACKAGE)
     except PackageNotFoundError:
         return f"install {_PACKAGE} with the `{extra}` extra"
-    required = _required(installed)
+    required = _list_extra_requirements(installed)
     packages = [text.partition(";")[0].strip() for text, _ in required.get(extra, ())]
-    owner = next((each for each, file in _OWNERS if os.path.exists(os.path.join(sys.prefix, file))), None)
-    extras = {name for name, each in required.items() if owner and all(_is_there(package) for _, package in each)}
-    if _EVERYTHING in extras:
-        extras -= {name for name in extras if _list_packages(required[name]) < _list_packages(required[_EVERYTHING])}
-    source = _source(installed, {extra, *extras})
-    if _is_the_systems():
+    installer = next((each for each, file in _TOOL_INSTALLERS if os.path.exists(os.path.join(sys.prefix, file))), None)
+    extras = {
+        name for name, each in required.items() if installer and all(_is_installed(package) for _, package in each)
+    }
+    if _CLI_EXTRA in extras:
+        extras -= {name for name in extras if _list_packages(required[name]) < _list_packages(required[_CLI_EXTRA])}
+    source = _find_install_source(installed, {extra, *extras})
+    if _is_externally_managed():
         if not source:
             names = " and ".join(name for _, name in required.get(extra, ()))
             return f"install {names} with your system's package manager"
-        return f"run: {_line('pipx', 'install', *source)}"
-    if source and owner is not None:
-        return f"run: {_line(*owner, 'install', '--force', *source)}"
-    if owner == ("pipx",):
-        return f"run: {_line('pipx', 'inject', os.path.basename(sys.prefix), *packages)}"
-    return f"run: {_line(*_pip('install'), *(source or packages))}"
+        return f"run: {_format_command('pipx', 'install', *source)}"
+    if source and installer is not None:
+        return f"run: {_format_command(*installer, 'install', '--force', *source)}"
+    if installer == ("pipx",):
+        return f"run: {_format_command('pipx', 'inject', os.path.basename(sys.prefix), *packages)}"
+    return f"run: {_format_command(*_pip_command('install'), *(source or packages))}"
 
 
-def replacing(package: str, by: str) -> str:
+def format_replace_hint(package: str, by: str) -> str:
     """A hint that installs one package in the place of another with the same files.
 
     .. versionadded:: 1.4
     """
-    remove = _line(*_pip("uninstall"), *(["-y"] if _has_pip() else []), package)
-    return f"run: {remove}; {_line(*_pip('install'), '--force-reinstall', by)}"
+    remove = _format_command(*_pip_command("uninstall"), *(["-y"] if _has_pip() else []), package)
+    return f"run: {remove}; {_format_command(*_pip_command('install'), '--force-reinstall', by)}"
 
 
-def for_every_program() -> str:
+def format_global_install_hint() -> str:
     """A hint that installs this package for every program of the user.
 
     .. versionadded:: 1.4
@@ -73,19 +75,21 @@ def for_every_program() -> str:
     from importlib.metadata import PackageNotFoundError, distribution
 
     try:
-        source = _source(distribution(_PACKAGE), (_EVERYTHING,))
+        source = _find_install_source(distribution(_PACKAGE), (_CLI_EXTRA,))
     except PackageNotFoundError:
         source = []
     if not source:
         return f"install {_PACKAGE} with pipx or `uv tool install`"
-    return f"run: {_line('pipx', 'install', *source)}, or: {_line('uv', 'tool', 'install', *source)}"
+    return (
+        f"run: {_format_command('pipx', 'install', *source)}, or: {_format_command('uv', 'tool', 'install', *source)}"
+    )
 
 
-def _required(installed: Distribution) -> dict[str, list[tuple[str, str]]]:
+def _list_extra_requirements(installed: Distribution) -> dict[str, list[tuple[str, str]]]:
     """The requirements of each extra, with the packages' names."""
     required: dict[str, list[tuple[str, str]]] = {}
     for text in installed.requires or ():
-        if found := _REQUIRED.match(text):
+        if found := _EXTRA_REQUIREMENT.match(text):
             required.setdefault(found[2], []).append((text, found[1]))
     return required
 
@@ -94,7 +98,7 @@ def _list_packages(requirements: list[tuple[str, str]]) -> set[str]:
     return {package for _, package in requirements}
 
 
-def _is_there(package: str) -> bool:
+def _is_installed(package: str) -> bool:
     from importlib.metadata import PackageNotFoundError, distribution
 
     try:
@@ -104,7 +108,7 @@ def _is_there(package: str) -> bool:
     return True
 
 
-def _source(installed: Distribution, extras: Iterable[str]) -> list[str]:
+def _find_install_source(installed: Distribution, extras: Iterable[str]) -> list[str]:
     """The package's origin, as pip, pipx and uv take it, after its flags; empty if it is unknown."""
     import json
     from urllib.parse import urlsplit
@@ -112,23 +116,23 @@ def _source(installed: Distribution, extras: Iterable[str]) -> list[str]:
 
     chosen = f"[{','.join(sorted(extras))}]" if extras else ""
     try:
-        said = json.loads(installed.read_text("direct_url.json") or "{}")
-        url = _LOGIN.sub("", said["url"])
-        if url.startswith("file:") and "vcs_info" not in said:
+        direct_url = json.loads(installed.read_text("direct_url.json") or "{}")
+        url = _URL_CREDENTIALS.sub("", direct_url["url"])
+        if url.startswith("file:") and "vcs_info" not in direct_url:
             path = url2pathname(urlsplit(url).path)
-            flags = ["--editable"] if said.get("dir_info", {}).get("editable") else []
+            flags = ["--editable"] if direct_url.get("dir_info", {}).get("editable") else []
             return [*flags, f"{path}{chosen}"] if os.path.exists(path) else []
-        if vcs := said.get("vcs_info"):
+        if vcs := direct_url.get("vcs_info"):
             revision = vcs.get("requested_revision")
             url = f"{vcs['vcs']}+{url}{f'@{revision}' if revision else ''}"
-        if subdirectory := said.get("subdirectory"):
+        if subdirectory := direct_url.get("subdirectory"):
             url += f"#subdirectory={subdirectory}"
     except (ValueError, KeyError, TypeError, AttributeError):
         return []
     return [f"{_PACKAGE}{chosen} @ {url}"]
 
 
-def _is_the_systems() -> bool:
+def _is_externally_managed() -> bool:
     """Whether the system's package manager owns this Python, so that pip rejects installs (PEP 668)."""
     from sysconfig import get_path
 
@@ -142,13 +146,13 @@ def _has_pip() -> bool:
     return find_spec("pip") is not None
 
 
-def _pip(command: str) -> list[str]:
+def _pip_command(command: str) -> list[str]:
     if _has_pip():
         return [sys.executable, "-m", "pip", command]
     return ["uv", "pip", command, "--python", sys.executable]
 
 
-def _line(*words: str) -> str:
+def _format_command(*words: str) -> str:
     """A line for this system's shell."""
     from .shell import join_command
 

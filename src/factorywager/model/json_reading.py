@@ -14,7 +14,7 @@ def read(text: str) -> Any:
     try:
         from _json import make_scanner  # `json` reads with it too, but compiles six regular expressions first
 
-        scan: Any = make_scanner(_Context)  # type: ignore[arg-type]
+        scan: Any = make_scanner(_ScannerOptions)  # type: ignore[arg-type]
     except (ImportError, AttributeError):  # another Python, or one whose scanner wants to know more
         import json
 
@@ -28,7 +28,7 @@ def read(text: str) -> Any:
     return document
 
 
-class _Context:
+class _ScannerOptions:
     """The options of the scanner, with the defaults of `json.JSONDecoder`."""
 
     strict = True

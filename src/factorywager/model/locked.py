@@ -33,16 +33,16 @@ _MADV_WIPEONFORK = 18
 # mmap(2) locks the pages itself with this flag (asm-generic/mman.h), where the processor's Linux has the generic value.
 # So `ctypes`, which would add 3 % to a `get`, is needed elsewhere only (`mlock.py`).
 _MAP_LOCKED = 0x2000
-_GENERIC = frozenset({"aarch64", "armv7l", "i686", "loongarch64", "riscv64", "s390x", "x86_64"})
+_MAP_LOCKED_MACHINES = frozenset({"aarch64", "armv7l", "i686", "loongarch64", "riscv64", "s390x", "x86_64"})
 
 # Sizes of slots, as powers of two.  Most credentials have fewer than 64 bytes; beyond 16 KiB a hundred thousand values
 # are gigabytes, so that memory ends before mappings do.
-_SMALLEST: Final = 6
-_LARGEST: Final = 14
+_MIN_SLOT_BITS: Final = 6
+_MAX_SLOT_BITS: Final = 14
 
 # A slab of slots has one page at first, and each further one twice as many, up to this: a program with few secrets
 # locks little, and a million small ones take 250 mappings.
-_LARGEST_SLAB: Final = 1 << 18
+_MAX_SLAB_SIZE: Final = 1 << 18
 
 
 class Slab:
@@ -52,7 +52,7 @@ class Slab:
         locked: whether the kernel keeps its pages out of swap.
         free: offsets of free slots; all their bytes are zero.
         count: how many slots there are.
-        listed: whether its `_Size` offers it.
+        listed: whether its `_SizeClass` offers it.
     """
 
     __slots__ = ("count", "free", "listed", "locked", "map", "slot")
@@ -68,15 +68,15 @@ class Slab:
             return
         # MADV_WIPEONFORK is refused on shared mappings, which are mmap's default
         flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS
-        if sys.platform == "linux" and os.uname().machine in _GENERIC:
+        if sys.platform == "linux" and os.uname().machine in _MAP_LOCKED_MACHINES:
             self.locked = True
             try:
                 self.map = mmap.mmap(-1, length, flags=flags | _MAP_LOCKED)
             except OSError:  # EAGAIN, EPERM: beyond RLIMIT_MEMLOCK
                 self.locked = False
-                self.map = _mapped(length, flags)
+                self.map = _map_anonymous(length, flags)
         else:
-            self.map = _mapped(length, flags)
+            self.map = _map_anonymous(length, flags)
             self.locked = _lock(self.map)
         if hasattr(self.map, "madvise"):
             for advice in (_MADV_DONTDUMP, _MADV_WIPEONFORK):
@@ -84,7 +84,7 @@ class Slab:
                     self.map.madvise(advice)
 
 
-def _mapped(length: int, flags: int) -> mmap.mmap:
+def _map_anonymous(length: int, flags: int) -> mmap.mmap:
     if sys.platform == "win32":
         raise NotImplementedError
     try:
@@ -99,60 +99,60 @@ def _lock(mapping: mmap.mmap) -> bool:
     return lock(mapping)
 
 
-class _Size:
+class _SizeClass:
     """The slabs whose slots have the same size.
 
     Attributes:
         available: slabs that may have free slots. The last is tried first, so unlocked slabs go to the front.
     """
 
-    __slots__ = ("least", "length", "offered", "slot")
+    __slots__ = ("available", "length", "min_length", "slot")
 
     def __init__(self, slot: int) -> None:
         self.slot = slot
-        self.least = max(slot, mmap.PAGESIZE)
-        self.offered: list[Slab] = []
-        self.length = self.least  # of the next slab
+        self.min_length = max(slot, mmap.PAGESIZE)
+        self.available: list[Slab] = []
+        self.length = self.min_length  # of the next slab
 
-    def take(self) -> tuple[Slab, int]:
+    def allocate(self) -> tuple[Slab, int]:
         while True:
             try:
-                slab = self.offered[-1]
+                slab = self.available[-1]
             except IndexError:
                 slab = self._grow()
             try:
                 return slab, slab.free.pop()
             except IndexError:  # all its slots are taken
                 with contextlib.suppress(ValueError):
-                    self.offered.remove(slab)
+                    self.available.remove(slab)
                 slab.listed = False
                 if slab.free:  # one was given back meanwhile, by a thread that saw the slab listed
                     self._offer(slab)
 
-    def give(self, slab: Slab, offset: int) -> None:
+    def release(self, slab: Slab, offset: int) -> None:
         slab.free.append(offset)
         if not slab.listed:
             self._offer(slab)
-        if len(slab.free) == slab.count and len(self.offered) > 1:
+        if len(slab.free) == slab.count and len(self.available) > 1:
             self._retire(slab)
 
     def _offer(self, slab: Slab) -> None:
         slab.listed = True
         if slab.locked:
-            self.offered.append(slab)
+            self.available.append(slab)
         else:
-            self.offered.insert(0, slab)
+            self.available.insert(0, slab)
 
     def _grow(self) -> Slab:
         """Return a slab with free slots, creating one if sweeping frees none. Two threads may each add one."""
         _sweep()
         with contextlib.suppress(IndexError):
-            return self.offered[-1]
+            return self.available[-1]
         slab = Slab(self.length, self.slot)
-        if not slab.locked and self.length > self.least:
-            smaller = Slab(self.least, self.slot)  # what is left of RLIMIT_MEMLOCK may suffice for it
+        if not slab.locked and self.length > self.min_length:
+            smaller = Slab(self.min_length, self.slot)  # what is left of RLIMIT_MEMLOCK may suffice for it
             slab = smaller if smaller.locked else slab
-        self.length = min(2 * len(slab.map), max(_LARGEST_SLAB, self.least))
+        self.length = min(2 * len(slab.map), max(_MAX_SLAB_SIZE, self.min_length))
         self._offer(slab)
         return slab
 
@@ -168,76 +168,78 @@ class _Size:
             return
         with contextlib.suppress(ValueError):
             while True:
-                self.offered.remove(slab)
-        self.length = self.least
+                self.available.remove(slab)
+        self.length = self.min_length
 
 
-_smallest: Final = _Size(1 << _SMALLEST)
+_smallest: Final = _SizeClass(1 << _MIN_SLOT_BITS)
 # by the number of bits of a size less one
-_sizes: Final = [_smallest] * (_SMALLEST + 1) + [_Size(1 << bits) for bits in range(_SMALLEST + 1, _LARGEST + 1)]
+_sizes: Final = [_smallest] * (_MIN_SLOT_BITS + 1) + [
+    _SizeClass(1 << bits) for bits in range(_MIN_SLOT_BITS + 1, _MAX_SLOT_BITS + 1)
+]
 
 # Slots that were wiped while a part of their view was in use, which would show the next value; with that view.
-_kept: Final[deque[tuple[memoryview, Slab, int]]] = deque()
+_quarantined: Final[deque[tuple[memoryview, Slab, int]]] = deque()
 
 
-def take(size: int) -> tuple[Slab, int]:
+def allocate_slot(size: int) -> tuple[Slab, int]:
     """Allocate a zeroed slot for ``size`` bytes, and return its slab and offset.
 
     Raises:
         MemoryError: no memory is available.
     """
-    if size > 1 << _LARGEST:
+    if size > 1 << _MAX_SLOT_BITS:
         return Slab(size, size), 0
-    return _sizes[(size - 1).bit_length()].take()
+    return _sizes[(size - 1).bit_length()].allocate()
 
 
-def give(slab: Slab, offset: int, view: memoryview, lent: int) -> None:
+def free_slot(slab: Slab, offset: int, view: memoryview, lent: int) -> None:
     """Give a zeroed slot back.
 
     Args:
         view: the slot's own view, released.
         lent: how many released views that were made from it the caller knows of.
     """
-    if slab.slot > 1 << _LARGEST:
+    if slab.slot > 1 << _MAX_SLOT_BITS:
         return  # its mapping ends with its last view
-    if _relatives(view) > lent:
-        _kept.append((view, slab, offset))
+    if _count_related_views(view) > lent:
+        _quarantined.append((view, slab, offset))
     else:
-        _sizes[slab.slot.bit_length() - 1].give(slab, offset)
+        _sizes[slab.slot.bit_length() - 1].release(slab, offset)
 
 
 def _sweep() -> None:
     """Free the quarantined slots that no view refers to any more."""
-    for _ in range(len(_kept)):
+    for _ in range(len(_quarantined)):
         try:
-            view, slab, offset = _kept.popleft()
+            view, slab, offset = _quarantined.popleft()
         except IndexError:  # another thread sweeps too
             return
-        if not _relatives(view):
+        if not _count_related_views(view):
             slab.map[offset : offset + slab.slot] = bytes(slab.slot)  # through a view that was in use
-        give(slab, offset, view, 0)
+        free_slot(slab, offset, view, 0)
 
 
 # How many references there are to what all views of one ``memoryview(mapping)`` share (CPython's ``_PyManagedBuffer``),
 # if there is one such view.
 _one: Final = memoryview(b"")
-_ALONE: Final = sys.getrefcount(gc.get_referents(_one)[0])
+_BASE_REFCOUNT: Final = sys.getrefcount(gc.get_referents(_one)[0])
 
 
-def _relatives(view: memoryview) -> int:
+def _count_related_views(view: memoryview) -> int:
     """The number of other views that were made from this one, or that it was made from."""
-    return sys.getrefcount(gc.get_referents(view)[0]) - _ALONE
+    return sys.getrefcount(gc.get_referents(view)[0]) - _BASE_REFCOUNT
 
 
-def _in_child() -> None:
+def _reset_in_child() -> None:
     """A forked child uses none of its parent's slabs: locks are not inherited, mlock(2)."""
-    _kept.clear()
+    _quarantined.clear()
     for size in _sizes:
-        size.offered.clear()
-        size.length = size.least
+        size.available.clear()
+        size.length = size.min_length
 
 
-forks.call_in_child(_in_child)
+forks.call_in_child(_reset_in_child)
 
 
 class LockedBuffer:
@@ -255,7 +257,7 @@ class LockedBuffer:
     def __init__(self, size: int) -> None:
         self._view: memoryview | None = None  # for `wipe`, if there is no memory
         self._pid = os.getpid()  # before there is a slot: a signal handler may fork
-        self._slab, self._offset = take(size)
+        self._slab, self._offset = allocate_slot(size)
         self._view = memoryview(self._slab.map)[self._offset : self._offset + size]
 
     @property
@@ -307,7 +309,7 @@ class LockedBuffer:
         view.release()
         try:
             if os.getpid() == self._pid:
-                give(self._slab, self._offset, view, lent)
+                free_slot(self._slab, self._offset, view, lent)
         except (AttributeError, TypeError):  # the interpreter ends, and has cleared the modules
             return
 

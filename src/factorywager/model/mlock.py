@@ -19,7 +19,7 @@ def lock(mapping: mmap.mmap) -> bool:
     return locked
 
 
-def _find() -> Callable[[Any, int], int] | None:
+def _load_mlock() -> Callable[[Any, int], int] | None:
     if os.name == "nt":
         kernel32: Any = ctypes.WinDLL("kernel32")  # type: ignore[attr-defined, unused-ignore]
         kernel32.VirtualLock.argtypes = (ctypes.c_void_p, ctypes.c_size_t)
@@ -32,4 +32,4 @@ def _find() -> Callable[[Any, int], int] | None:
     return mlock  # type: ignore[no-any-return]
 
 
-_mlock = _find()
+_mlock = _load_mlock()

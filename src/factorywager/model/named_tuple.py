@@ -19,7 +19,7 @@ else:
         """The parameters of a constructor, for `help` and `inspect`."""
 
         def __get__(self, instance, owner):
-            if owner.__new__ is not _Fields.__new__:
+            if owner.__new__ is not _TupleBase.__new__:
                 raise AttributeError("a constructor of its own has its own signature")
             from inspect import Parameter, Signature
 
@@ -28,7 +28,7 @@ else:
                 [Parameter(name, Parameter.POSITIONAL_OR_KEYWORD, default=each) for name, each in defaults.items()]
             )
 
-    def _completed(kind, values, named):
+    def _complete_values(kind, values, named):
         """The values of all fields, which were given in order or by name, or have a default."""
         fields, defaults = kind._fields, kind._field_defaults
         try:
@@ -39,7 +39,7 @@ else:
             raise TypeError(f"{kind.__qualname__} takes one value for each of its fields: {', '.join(fields)}")
         return [*values, *rest]
 
-    class _Fields(tuple):
+    class _TupleBase(tuple):
         """The base class that provides the methods of every named tuple."""
 
         __slots__ = ()
@@ -48,23 +48,23 @@ else:
         def __new__(cls, /, *values, **named):
             missing = len(cls._fields) - len(values)
             if named or not 0 <= missing <= len(cls._last_defaults):
-                values = _completed(cls, values, named)
+                values = _complete_values(cls, values, named)
             elif missing:
                 values += cls._last_defaults[-missing:]
             return tuple.__new__(cls, values)
 
         @classmethod
         def _make(cls, values):
-            made = tuple.__new__(cls, values)
-            if len(made) != len(cls._fields):
-                raise TypeError(f"Expected {len(cls._fields)} arguments, got {len(made)}")
-            return made
+            instance = tuple.__new__(cls, values)
+            if len(instance) != len(cls._fields):
+                raise TypeError(f"Expected {len(cls._fields)} arguments, got {len(instance)}")
+            return instance
 
         def _replace(self, /, **changes):
-            made = self._make(map(changes.pop, self._fields, self))
+            instance = self._make(map(changes.pop, self._fields, self))
             if changes:
                 raise TypeError(f"Got unexpected field names: {list(changes)!r}")
-            return made
+            return instance
 
         __replace__ = _replace  # copy.replace, from Python 3.13 on
 
@@ -78,7 +78,7 @@ else:
         def __getnewargs__(self):
             return tuple(self)
 
-    class _Declared(type):
+    class _NamedTupleMeta(type):
         """The metaclass that turns a `NamedTuple` subclass into a subclass of `_TupleBase`."""
 
         def __new__(cls, name, bases, namespace):
@@ -90,6 +90,6 @@ else:
             namespace["_field_defaults"] = defaults
             last = takewhile(defaults.__contains__, reversed(fields))
             namespace["_last_defaults"] = tuple(defaults[field] for field in last)[::-1]
-            return type(name, (_Fields,), namespace)
+            return type(name, (_TupleBase,), namespace)
 
-    NamedTuple = type.__new__(_Declared, "NamedTuple", (), {})
+    NamedTuple = type.__new__(_NamedTupleMeta, "NamedTuple", (), {})

@@ -97,7 +97,7 @@ Verb.ALL = (
 for _verb in Verb.ALL:
     setattr(Verb, _verb.name.upper(), _verb)
 
-_DONE = {"delete": "deleted", "set": "stored", "create": "stored"}
+_PAST_TENSE = {"delete": "deleted", "set": "stored", "create": "stored"}
 
 
 class Caller(NamedTuple):
@@ -122,7 +122,7 @@ class Caller(NamedTuple):
     rehearsing: bool = False
 
 
-NOBODY: Final = Caller()  # states nothing about itself
+ANONYMOUS_CALLER: Final = Caller()  # states nothing about itself
 
 
 class Operation(NamedTuple):
@@ -152,13 +152,14 @@ class Operation(NamedTuple):
             return
         error.service, error.name = self.service, self.name
         if isinstance(error, DeadlineError) and self.verb.writes and not error.unsent and not self.caller.rehearsing:
-            from .ref import Ref, listing
+            from .ref import Ref, format_list_hint
 
-            done = next((done for verb, done in _DONE.items() if verb in self.verb.name), "changed")
+            done = next((done for verb, done in _PAST_TENSE.items() if verb in self.verb.name), "changed")
             error.message += f"; the secret may still have been {done}"
             if self.service is not None:
                 error.hint = (
-                    f"before retrying, {listing(error.store, Ref(self.service, ''))} and when they last changed"
+                    f"before retrying, {format_list_hint(error.store, Ref(self.service, ''))} "
+                    "and when they last changed"
                 )
 
     def __str__(self) -> str:

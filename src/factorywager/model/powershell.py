@@ -27,7 +27,7 @@ def may_be_powershell() -> bool:
     return sys.platform == "win32" or "PSModulePath" in os.environ
 
 
-def powershell_quoted(value: str) -> str:
+def quote_powershell(value: str) -> str:
     """A value in single quotes, in which a quote is doubled; only printable ASCII.
 
     PowerShell reads what a program prints in the console's code page, line by line, and would change anything else.
@@ -35,10 +35,10 @@ def powershell_quoted(value: str) -> str:
     quoted = value.replace("'", "''")
     if value.isascii() and value.isprintable():
         return f"'{quoted}'"
-    escaped = re.sub("[^ -~]", _utf16, quoted.replace("\\", "\\\\"))
+    escaped = re.sub("[^ -~]", _escape_utf16, quoted.replace("\\", "\\\\"))
     return f"([Regex]::Unescape('{escaped}'))"
 
 
-def _utf16(match: re.Match[str]) -> str:
+def _escape_utf16(match: re.Match[str]) -> str:
     units = match[0].encode("utf-16-be", "surrogatepass").hex()
     return "".join(f"\\u{units[at : at + 4]}" for at in range(0, len(units), 4))

@@ -29,12 +29,12 @@ BENCH: Final = "com.factorywager.bench"  # a run of `bench` works in a service b
 HELPERS: Final = "com.factorywager.helpers"  # what git, docker and others have stored
 DEMO: Final = "com.factorywager.demo"  # the commands of a run of `demo` work in a service below it
 
-LONGEST_NAME: Final = 4096  # characters of a new entry's name, and of its service; the longest real ones are URLs
+MAX_NAME_LENGTH: Final = 4096  # characters of a new entry's name, and of its service; the longest real ones are URLs
 
-_SERVICES: Final = frozenset(
+_RESERVED_SERVICES: Final = frozenset(
     (VAULT, SCAN, MIGRATIONS, AUDIT, HISTORY, OFFLINE, ROTATIONS, SYNCS, TEAM, AWS, PROTECTION, DOCTOR, BENCH)
 )
-_FAMILIES: Final = (f"{BENCH}.",)
+_RESERVED_PREFIXES: Final = (f"{BENCH}.",)
 
 
 def is_reserved(service: str) -> bool:
@@ -42,10 +42,10 @@ def is_reserved(service: str) -> bool:
 
     .. versionadded:: 1.4
     """
-    return service in _SERVICES or service.startswith(_FAMILIES)
+    return service in _RESERVED_SERVICES or service.startswith(_RESERVED_PREFIXES)
 
 
-def throwaway(family: str) -> str:
+def make_temporary_service(family: str) -> str:
     """A new service below `BENCH` or `DEMO`, with a random name.
 
     .. versionadded:: 1.4
@@ -81,7 +81,7 @@ class Ref(NamedTuple):
             ArgumentValueError: the service or name contains a NUL, or cannot be encoded as UTF-8.
         """
         if type(service) is not str or type(name) is not str:
-            service, name = plain(service), plain(name)
+            service, name = to_plain_str(service), to_plain_str(name)
         # in the order in which Bun checks
         if not service or not name:
             raise ArgumentTypeError(EMPTY)
@@ -104,7 +104,7 @@ class Ref(NamedTuple):
         return True
 
 
-def checked_name(text: str) -> str:
+def validate_name(text: str) -> str:
     """Validate a single service or name, and return it as a plain `str`.
 
     Raises:
@@ -112,10 +112,10 @@ def checked_name(text: str) -> str:
     """
     if not text or "\0" in text or not text.isascii():
         Ref.of(text, text)
-    return text if type(text) is str else plain(text)
+    return text if type(text) is str else to_plain_str(text)
 
 
-def plain(text: str) -> str:
+def to_plain_str(text: str) -> str:
     """Convert a `str` subclass to `str`. A `str` enum member would otherwise format as ``Class.member``.
 
     .. versionadded:: 1.4
@@ -123,7 +123,7 @@ def plain(text: str) -> str:
     return str.__str__(text)
 
 
-def encodable(text: str) -> bool:
+def is_encodable(text: str) -> bool:
     """Whether UTF-8 can encode it: half a surrogate pair cannot be."""
     try:
         text.encode()
@@ -132,7 +132,7 @@ def encodable(text: str) -> bool:
     return True
 
 
-def typed(ref: Ref) -> str:
+def format_ref_arguments(ref: Ref) -> str:
     """Format a secret as shell-quoted arguments for a hint, with ``--`` before a name that starts with ``-``."""
     from .shell import quote_argument
 
@@ -148,7 +148,7 @@ def describe_store(store: str) -> str:
     return "the vault" if store == "vault" else f"the {store} store"
 
 
-def listing(store: str, missing: Ref) -> str:
+def format_list_hint(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
     from .shell import quote_argument
 

@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from .secret import Secret
 
 SCHEME: Final = "fw://"
-LONGEST: Final = 4096  # bytes; a longer value is not taken for a reference
+MAX_REFERENCE_LENGTH: Final = 4096  # bytes; a longer value is not taken for a reference
 
 _RESERVED: Final = {"?": "%3F", "#": "%23", "@": "%40"}
-_FORM: Final = (
+_SYNTAX_HINT: Final = (
     f"use the form {SCHEME}[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER], with each part percent-encoded"
 )
-_LETTERS: Final = frozenset("abcdefghijklmnopqrstuvwxyz0123456789-")  # of a provider's name
+_PROVIDER_CHARACTERS: Final = frozenset("abcdefghijklmnopqrstuvwxyz0123456789-")  # of a provider's name
 
 
 class Reference(NamedTuple):
@@ -48,19 +48,21 @@ class Reference(NamedTuple):
     version: int | None = None
 
     def __str__(self) -> str:
-        return written(*self)
+        return format_reference(*self)
 
 
-def written(ref: Ref, provider: str | None = None, field: str | None = None, version: int | None = None) -> str:
+def format_reference(
+    ref: Ref, provider: str | None = None, field: str | None = None, version: int | None = None
+) -> str:
     """Format a reference. Without a provider, it refers to the store in use."""
     from urllib.parse import quote
 
     text = f"{SCHEME}{provider}@" if provider else SCHEME
     text += f"{quote(ref.service, safe='')}/{quote(ref.name, safe='')}"
-    said = [] if version is None else [f"version={version}"]
+    parameters = [] if version is None else [f"version={version}"]
     if field is not None:
-        said.append(f"field={quote(field, safe='/')}")
-    return f"{text}?{'&'.join(said)}" if said else text
+        parameters.append(f"field={quote(field, safe='/')}")
+    return f"{text}?{'&'.join(parameters)}" if parameters else text
 
 
 def is_reference(text: str) -> bool:
@@ -81,31 +83,31 @@ def parse(text: str) -> Reference:
         CorruptError: it is not a reference.  The text is not repeated: it may be a secret by mistake.
     """
     if not is_reference(text):
-        raise _none()
+        raise _make_invalid_error()
     path, mark, query = text.removeprefix(SCHEME).partition("?")
     provider, at, rest = path.partition("@")
-    if at and provider and _LETTERS.issuperset(provider) and not rest.startswith("/"):
+    if at and provider and _PROVIDER_CHARACTERS.issuperset(provider) and not rest.startswith("/"):
         path = rest
     else:
         provider = ""
     if mark and not query.startswith(("version=", "field=")):
-        raise _reserved("?")
+        raise _make_reserved_error("?")
     for character in _RESERVED:
         if character in path or character in query:
-            raise _reserved(character)
+            raise _make_reserved_error(character)
     service, _, name = path.partition("/")
     try:
-        ref = Ref(_decoded(service), _decoded(name))
+        ref = Ref(_percent_decode(service), _percent_decode(name))
     except UnicodeDecodeError:
         ref = Ref("", "")
     if "/" in name or "\0" in text or not Ref.possible(*ref):
-        raise _none()
-    said = _said(query) if mark else {}
-    version = said.get("version")
-    return Reference(ref, provider or None, said.get("field"), None if version is None else int(version))
+        raise _make_invalid_error()
+    parameters = _parse_query(query) if mark else {}
+    version = parameters.get("version")
+    return Reference(ref, provider or None, parameters.get("field"), None if version is None else int(version))
 
 
-def _decoded(text: str) -> str:
+def _percent_decode(text: str) -> str:
     """
     Raises:
         UnicodeDecodeError: it is not the percent-encoding of text.
@@ -117,26 +119,27 @@ def _decoded(text: str) -> str:
     return unquote(text, errors="strict")
 
 
-def _said(query: str) -> dict[str, str]:
-    said: dict[str, str] = {}
+def _parse_query(query: str) -> dict[str, str]:
+    parameters: dict[str, str] = {}
     for part in query.split("&"):
         key, _, value = part.partition("=")
-        if key in said or key not in ("version", "field"):
-            raise CorruptError("invalid reference: unknown or repeated parameter", hint=_FORM)
-        said[key] = value
-    version = said.get("version", "1")
+        if key in parameters or key not in ("version", "field"):
+            raise CorruptError("invalid reference: unknown or repeated parameter", hint=_SYNTAX_HINT)
+        parameters[key] = value
+    version = parameters.get("version", "1")
     if not version.isascii() or not version.isdecimal() or not 0 < len(version) < 19 or int(version) == 0:
-        raise CorruptError("invalid reference: the version must be a positive integer", hint=_FORM)
-    if "field" in said:
+        raise CorruptError("invalid reference: the version must be a positive integer", hint=_SYNTAX_HINT)
+    if "field" in parameters:
         try:
-            said["field"] = _decoded(said["field"])
+            parameters["field"] = _percent_decode(parameters["field"])
         except UnicodeDecodeError:
-            raise _none() from None
-        if not is_pointer(said["field"]):
+            raise _make_invalid_error() from None
+        if not is_pointer(parameters["field"]):
             raise CorruptError(
-                "invalid reference: the field must be a JSON pointer", hint=f"start the field with a slash, and {_FORM}"
+                "invalid reference: the field must be a JSON pointer",
+                hint=f"start the field with a slash, and {_SYNTAX_HINT}",
             )
-    return said
+    return parameters
 
 
 def is_pointer(text: str) -> bool:
@@ -145,12 +148,12 @@ def is_pointer(text: str) -> bool:
     return text.startswith("/") and "~" not in rest and "\0" not in text
 
 
-def _none() -> CorruptError:
-    return CorruptError("invalid secret reference", hint=_FORM)
+def _make_invalid_error() -> CorruptError:
+    return CorruptError("invalid secret reference", hint=_SYNTAX_HINT)
 
 
-def _reserved(character: str) -> CorruptError:
+def _make_reserved_error(character: str) -> CorruptError:
     return CorruptError(
         f"invalid reference: {character!r} is a reserved character",
-        hint=f"write it as {_RESERVED[character]} in a service or name, and {_FORM}",
+        hint=f"write it as {_RESERVED[character]} in a service or name, and {_SYNTAX_HINT}",
     )

@@ -12,24 +12,26 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import CorruptError
-from .filters import KNOWN, filtered, unknown_in
+from .filters import FILTER_NAMES, apply_filters, find_unknown_filter
 from .named_tuple import NamedTuple
 from .reference import SCHEME, Reference, parse
 
 _WORD: Final = r"(?:[A-Za-z0-9._~-]|%[0-9A-Fa-f]{2})+"
-_SAID: Final = rf"(?:version=[0-9]+|field=(?:/|{_WORD})+)"
-_MENTION: Final = re.compile(rf"({SCHEME}(?:[a-z0-9-]+@)?{_WORD}/{_WORD}(?:\?{_SAID}(?:&{_SAID})*)?)((?:\|[a-z0-9]+)*)")
+_PARAMETER: Final = rf"(?:version=[0-9]+|field=(?:/|{_WORD})+)"
+_EMBEDDED_REFERENCE: Final = re.compile(
+    rf"({SCHEME}(?:[a-z0-9-]+@)?{_WORD}/{_WORD}(?:\?{_PARAMETER}(?:&{_PARAMETER})*)?)((?:\|[a-z0-9]+)*)"
+)
 _BEGIN: Final = re.compile(rf"(?<![A-Za-z0-9+.-]){SCHEME}")  # RFC 3986, 3.1: else it is the end of another scheme
 
 
-class Mention(NamedTuple):
+class EmbeddedReference(NamedTuple):
     """A reference in a text, and the filters that its value passes, in order."""
 
     reference: Reference
     filters: tuple[str, ...] = ()
 
 
-def mentioned(text: str) -> Sequence[str | Mention]:
+def split_references(text: str) -> Sequence[str | EmbeddedReference]:
     """Split a string into literal text and references, in order.
 
     Raises:
@@ -39,47 +41,48 @@ def mentioned(text: str) -> Sequence[str | Mention]:
     """
     if SCHEME not in text:
         return [text]
-    if text.startswith(SCHEME) and _MENTION.fullmatch(text) is None:
+    if text.startswith(SCHEME) and _EMBEDDED_REFERENCE.fullmatch(text) is None:
         try:
-            return [Mention(parse(text))]
+            return [EmbeddedReference(parse(text))]
         except CorruptError:
             if len(_BEGIN.findall(text)) == 1 and "|" not in text:
                 raise
-    parts: list[str | Mention] = []
+    parts: list[str | EmbeddedReference] = []
     at = 0
     for begin in _BEGIN.finditer(text):
         if begin.start() < at:
             continue
-        match = _MENTION.match(text, begin.start())
+        match = _EMBEDDED_REFERENCE.match(text, begin.start())
         if match is None:
             raise CorruptError(
                 f"invalid secret reference at character {begin.start() + 1}",
                 hint=f"use the form {SCHEME}SERVICE/NAME, with both parts percent-encoded",
             )
         filters = tuple(filter(None, match[2].split("|")))
-        if unknown_in(filters) is not None:
+        if find_unknown_filter(filters) is not None:
             raise CorruptError(
                 f"unknown filter in the reference at character {begin.start() + 1}",
-                hint=f"use one of these filters: {KNOWN}",
+                hint=f"use one of these filters: {FILTER_NAMES}",
             )
         if not filters and text[match.end() : match.end() + 1] in ("?", "#", "@", "/"):
             raise CorruptError(
                 f"cannot tell where the reference at character {begin.start() + 1} ends",
                 hint="inside a URL, add |percent after the reference",
             )
-        parts += [text[at : begin.start()], Mention(parse(match[1]), filters)]
+        parts += [text[at : begin.start()], EmbeddedReference(parse(match[1]), filters)]
         at = match.end()
     parts.append(text[at:])
     return [part for part in parts if part]
 
 
-def references(text: str) -> list[Reference]:
-    """The references in a text; see `mentioned` for what it raises."""
-    return [part.reference for part in mentioned(text) if isinstance(part, Mention)]
+def find_references(text: str) -> list[Reference]:
+    """The references in a text; see `split_references` for what it raises."""
+    return [part.reference for part in split_references(text) if isinstance(part, EmbeddedReference)]
 
 
-def replaced(text: str, values: Mapping[Reference, str]) -> str:
+def replace_references(text: str, values: Mapping[Reference, str]) -> str:
     """The text with values in the place of its references."""
     return "".join(
-        part if isinstance(part, str) else filtered(values[part.reference], part.filters) for part in mentioned(text)
+        part if isinstance(part, str) else apply_filters(values[part.reference], part.filters)
+        for part in split_references(text)
     )

@@ -88,7 +88,7 @@ OFFLINE: Final = Setting(
 ALLOW_DISK: Final = Setting(
     "allow_disk", "`1`: pass `--allow-disk` to every `run` and `edit`; `0`: fail instead of asking"
 )
-READY: Final = Setting(  # `ready/client.c` reads it
+DAEMON: Final = Setting(  # `ready/client.c` reads it
     "ready", "`0`: disable the daemon"
 )
 DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
@@ -120,7 +120,7 @@ SETTINGS: Final = (
     HISTORY,
     OFFLINE,
     ALLOW_DISK,
-    READY,
+    DAEMON,
     DEBUG,
 )
 
@@ -186,7 +186,7 @@ class Settings:
     @property
     def store(self) -> str:
         """The setting as it was given, for providers, which find their address in it. Others use `named_store`."""
-        return self._text(STORE)
+        return self._get_text(STORE)
 
     @property
     def named_store(self) -> str | None:
@@ -196,19 +196,19 @@ class Settings:
     @property
     def service(self) -> str:
         """The command line's service."""
-        return self._text(SERVICE)
+        return self._get_text(SERVICE)
 
     @property
     def interactive(self) -> bool | None:
         """Whether prompts are allowed; ``None`` if that is not set."""
-        return self._switch(INTERACTIVE)
+        return self._get_bool(INTERACTIVE)
 
     @property
     def may_prompt(self) -> bool:
         """Whether prompts may be shown: the setting, or else whether there is a display or a terminal."""
-        said = self.interactive
-        if said is not None:
-            return said
+        interactive = self.interactive
+        if interactive is not None:
+            return interactive
         return has_display() or _is_terminal("stdin") or _is_terminal("stderr")
 
     @property
@@ -225,7 +225,7 @@ class Settings:
         """
         path, origin = self.find(VAULT_KEY_FILE)
         if path and "\n" in path:
-            raise _unusable(VAULT_KEY_FILE, origin, "a path without a newline")
+            raise _make_invalid_value_error(VAULT_KEY_FILE, origin, "a path without a newline")
         return path
 
     @property
@@ -242,7 +242,7 @@ class Settings:
         """
         mode, origin = self.find(VAULT_MODE)
         if mode and mode not in ("key-file", "passphrase", "sealed"):
-            raise _unusable(VAULT_MODE, origin, "key-file, passphrase or sealed")
+            raise _make_invalid_value_error(VAULT_MODE, origin, "key-file, passphrase or sealed")
         return mode
 
     @property
@@ -253,22 +253,22 @@ class Settings:
     @property
     def profiles(self) -> list[str]:
         """The profiles that were chosen, weakest first; none for a project's default one."""
-        return [name for part in self._text(PROFILE).split(",") if (name := part.strip())]
+        return [name for part in self._get_text(PROFILE).split(",") if (name := part.strip())]
 
     @property
     def reason(self) -> str | None:
         """The reason for reading values, on one line; ``None`` if there is none."""
-        return " ".join(self._text(REASON).split()) or None
+        return " ".join(self._get_text(REASON).split()) or None
 
     @property
     def history(self) -> bool | None:
         """Whether former values are kept for stores that keep none; ``None`` if that is not set."""
-        return self._switch(HISTORY)
+        return self._get_bool(HISTORY)
 
     @property
     def allow_disk(self) -> bool | None:
         """Whether a value may be in a temporary file on disk; ``None`` if that is not set."""
-        return self._switch(ALLOW_DISK)
+        return self._get_bool(ALLOW_DISK)
 
     @property
     def offline(self) -> int | None:
@@ -280,21 +280,21 @@ class Settings:
         text, origin = self.find(OFFLINE)
         if text is None:
             return None
-        from .span import seconds_of
+        from .span import parse_duration
 
-        seconds = seconds_of(text)
+        seconds = parse_duration(text)
         if not seconds:
-            raise _unusable(OFFLINE, origin, "a duration such as 15m, 8h or 2d")
+            raise _make_invalid_value_error(OFFLINE, origin, "a duration such as 15m, 8h or 2d")
         return seconds
 
     @property
     def debug(self) -> bool:
-        return bool(self._switch(DEBUG))
+        return bool(self._get_bool(DEBUG))
 
-    def _text(self, setting: Setting) -> str:
+    def _get_text(self, setting: Setting) -> str:
         return self.find(setting)[0] or ""
 
-    def _switch(self, setting: Setting) -> bool | None:
+    def _get_bool(self, setting: Setting) -> bool | None:
         """
         Raises:
             ArgumentValueError: the text is neither a yes nor a no.
@@ -307,7 +307,7 @@ class Settings:
             return True
         if word in _NO:
             return False
-        raise _unusable(setting, origin, "1 or 0 (or yes, no, true, false, on, off)")
+        raise _make_invalid_value_error(setting, origin, "1 or 0 (or yes, no, true, false, on, off)")
 
 
 def may_prompt(interactive: bool | None = None) -> bool:
@@ -330,7 +330,7 @@ def _is_terminal(stream: str) -> bool:
         return False
 
 
-def describe(setting: Setting, origin: Origin) -> str:
+def describe_origin(setting: Setting, origin: Origin) -> str:
     """The origin of a value, as part of a sentence: ``the environment variable FACTORYWAGER_STORE``."""
     match origin:
         case "flag":
@@ -341,22 +341,22 @@ def describe(setting: Setting, origin: Origin) -> str:
             return "the default"
 
 
-def _unusable(setting: Setting, origin: Origin, expected: str) -> ArgumentValueError:
+def _make_invalid_value_error(setting: Setting, origin: Origin, expected: str) -> ArgumentValueError:
     """The error for a text that is not of the setting's type; the text itself is not repeated."""
-    name = setting.variable if origin == "environment" else describe(setting, origin)
+    name = setting.variable if origin == "environment" else describe_origin(setting, origin)
     return ArgumentValueError(f"invalid value for {name}", hint=f"use {expected}, or leave it empty")
 
 
 def is_behind_broker() -> bool:
     """Whether `fw run --broker` started this process or an ancestor, so that it must not prompt or see real values."""
-    return knows_broker() or BROKER_ENV in os.environ
+    return has_broker_address() or BROKER_ENV in os.environ
 
 
-def knows_broker() -> bool:
+def has_broker_address() -> bool:
     """Whether this process also has the broker's address and placeholders, which some agents remove."""
     return BROKER in os.environ
 
 
 def is_sandboxed() -> bool:
     """Whether this process runs in the sandbox of `fw run`."""
-    return knows_broker() and os.path.isdir(SANDBOX_MARK)
+    return has_broker_address() and os.path.isdir(SANDBOX_MARK)

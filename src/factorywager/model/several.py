@@ -9,7 +9,7 @@ from ..errors import StoreError
 V = TypeVar("V")
 
 
-class Several(dict[str, V]):
+class PartialValues(dict[str, V]):
     """A dict of the readable values by name, with the errors of the unreadable ones.
 
     One entry that cannot be read (its value is not text, or is damaged, or several items claim to be it) costs only
@@ -30,8 +30,8 @@ class Several(dict[str, V]):
         self.unreadable: dict[str, StoreError] = dict(unreadable or {})
 
     @classmethod
-    def of(cls, values: dict[str, V]) -> Several[V]:
-        """The same as a `Several`, if it is not one."""
+    def of(cls, values: dict[str, V]) -> PartialValues[V]:
+        """The same as a `PartialValues`, if it is not one."""
         return values if isinstance(values, cls) else cls(values)
 
     def __missing__(self, name: str) -> V:
@@ -42,8 +42,8 @@ class Several(dict[str, V]):
     def __contains__(self, name: object) -> bool:
         return super().__contains__(name) or name in self.unreadable
 
-    def copy(self) -> Several[V]:
-        return Several(self, self.unreadable)
+    def copy(self) -> PartialValues[V]:
+        return PartialValues(self, self.unreadable)
 
     def pop(self, name: str, *default: Any) -> Any:
         """Remove a value and return it.

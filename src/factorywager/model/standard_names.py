@@ -27,12 +27,12 @@ NAME_OF_VARIABLE: Final = MappingProxyType(
 )
 
 MIGRATED_DATABASE: Final = tuple(entry_name(each) for each, name in NAME_OF_VARIABLE.items() if name in DATABASE)
-"""The names that `name_of` gives to `DATABASE` in every other service, in the same order."""
+"""The names that `name_for_variable` gives to `DATABASE` in every other service, in the same order."""
 
 _VARIABLE_OF_NAME = {name: variable for variable, name in NAME_OF_VARIABLE.items()}
 
 
-def name_of(service: str, variable: str) -> str:
+def name_for_variable(service: str, variable: str) -> str:
     """Return the secret's name for an environment variable.
 
     The default service uses the standard names; everything else follows `entry_name`. `variable_for_name` is the
@@ -42,12 +42,12 @@ def name_of(service: str, variable: str) -> str:
     return known or entry_name(variable)
 
 
-def variable_of(service: str, name: str) -> str:
+def variable_for_name(service: str, name: str) -> str:
     """Return a secret's variable: the standard one in the default service, else upper case with underscores."""
     known = _VARIABLE_OF_NAME.get(name) if service == SERVICE else None
     return known or name.upper().replace("-", "_").replace(".", "_")
 
 
-def variables_of(service: str, name: str) -> tuple[str, ...]:
-    """`variable_of`, and the name's variable in the default service, which version 1.3 read in every service."""
-    return tuple(dict.fromkeys((variable_of(service, name), variable_of(SERVICE, name))))
+def variables_for_name(service: str, name: str) -> tuple[str, ...]:
+    """`variable_for_name`, and the name's variable in the default service, which version 1.3 read in every service."""
+    return tuple(dict.fromkeys((variable_for_name(service, name), variable_for_name(SERVICE, name))))

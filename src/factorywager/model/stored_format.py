@@ -27,7 +27,7 @@ class StoredFormat(NamedTuple):
     what: str
     number: int
 
-    def checked(self, found: Any, store: str | None = None) -> int:
+    def check_version(self, found: Any, store: str | None = None) -> int:
         """Return the format version found in stored data, or raise if this release cannot read it.
 
         Args:
@@ -54,6 +54,6 @@ class StoredFormat(NamedTuple):
             )
         return found
 
-    def checked_record(self, record: Secret | None) -> int:
+    def check_version_record(self, record: Secret | None) -> int:
         """Check a format version that is stored as a separate record, which is ``None`` if it is missing."""
-        return self.checked(None if record is None else record.reveal())
+        return self.check_version(None if record is None else record.reveal())

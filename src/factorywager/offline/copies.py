@@ -8,24 +8,24 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ..flow import Flow
-from ..ledger.sealed import KeyStore, SealedVault
+from ..ledger.sealed import KeyStore, RecordVault
 from ..model import Ref, Secret
 from ..model.home import records_home
 from ..model.named_tuple import NamedTuple
 from ..model.ref import OFFLINE
-from ..model.several import Several
-from ..stores.registry import open_own
+from ..model.several import PartialValues
+from ..stores.registry import open_user_store
 
 if TYPE_CHECKING:
     from ..stores.store import Terms
-    from ..stores.vault.entries import Entries
+    from ..stores.vault.entries import VaultEntries
 
-ROOM: Final = "offline"
+RECORD_KIND: Final = "offline"
 
 _ABSENT: Final = b""  # no entry has an empty value
 
 
-class ServerValues(NamedTuple):
+class CachedValues(NamedTuple):
     """Values from a server.
 
     Attributes:
@@ -33,11 +33,11 @@ class ServerValues(NamedTuple):
         since: when the first of them was read, in seconds since 1970.
     """
 
-    values: Several[Secret]
+    values: PartialValues[Secret]
     since: float
 
 
-class ServerCopy:
+class OfflineCache:
     """The cached values of one server, in a record vault.
 
     Args:
@@ -51,18 +51,18 @@ class ServerCopy:
         from ..operations import Operations
 
         place = hashlib.sha256(where.encode()).hexdigest()[:16]
-        self.directory = records_home(ROOM, f"{store}-{place}")
-        self._own = Operations(open_own(), timeout=terms.deadline.seconds, interactive=terms.interactive)
-        self._sealed = SealedVault(
+        self.directory = records_home(RECORD_KIND, f"{store}-{place}")
+        self._own = Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
+        self._vault = RecordVault(
             self.directory, KeyStore(self._own), "the offline cache", "values are fetched from the server again"
         )
 
     def close(self) -> None:
         """Close the copy, and the store that keeps its key."""
-        self._sealed.close()
+        self._vault.close()
         self._own.close()
 
-    def keep(self, service: str, names: Sequence[str], found: Several[Secret], terms: Terms) -> Flow[None]:
+    def save(self, service: str, names: Sequence[str], found: PartialValues[Secret], terms: Terms) -> Flow[None]:
         """Keep values that were just read.
 
         Args:
@@ -70,7 +70,7 @@ class ServerCopy:
             found: those that there are.
         """
 
-        def write(entries: Entries) -> None:
+        def write(entries: VaultEntries) -> None:
             if not names:
                 _drop(entries, service, ())
                 entries.set(Ref(OFFLINE, service), Secret("-"), None, kept=1)
@@ -80,21 +80,23 @@ class ServerCopy:
                 else:
                     entries.set(Ref(service, name), found[name] if name in found else Secret(_ABSENT), None, kept=1)
 
-        return self._sealed.write(write, terms)
+        return self._vault.write(write, terms)
 
-    def said(self, service: str, names: Sequence[str], seconds: float, terms: Terms) -> Flow[ServerValues | None]:
+    def read_fresh(self, service: str, names: Sequence[str], seconds: float, terms: Terms) -> Flow[CachedValues | None]:
         """The copies of these entries, or of the whole service; ``None`` unless all are younger than ``seconds``."""
 
-        def read(entries: Entries) -> ServerValues | None:
+        def read(entries: VaultEntries) -> CachedValues | None:
             refs = [Ref(service, name) for name in names]
             asked = refs or [Ref(OFFLINE, service)]
             since = min(entries.modified(ref) / 1e6 for ref in asked)
             if not 0 <= _now() - since < seconds:
                 return None
             values = entries.get_many(service, names or None)
-            return ServerValues(Several({name: value for name, value in values.items() if not value.empty}), since)
+            return CachedValues(
+                PartialValues({name: value for name, value in values.items() if not value.empty}), since
+            )
 
-        return self._sealed.read(read, terms, None)
+        return self._vault.read(read, terms, None)
 
     def forget(self, service: str | None, names: Sequence[str], terms: Terms, *, renewing: bool = False) -> Flow[None]:
         """Remove the copies of these entries, of a whole service, or all of them.
@@ -102,22 +104,22 @@ class ServerCopy:
         Args:
             renewing: whether the rest gets a new key, so that older copies of the file cannot be opened.
         """
-        if (yield from self._sealed.read(lambda entries: entries.count(), terms, 0)):
-            yield from self._sealed.write(lambda entries: _drop(entries, service, names), terms)
+        if (yield from self._vault.read(lambda entries: entries.count(), terms, 0)):
+            yield from self._vault.write(lambda entries: _drop(entries, service, names), terms)
             if renewing:
-                yield from self._sealed.renew(terms)
+                yield from self._vault.rekey(terms)
 
-    def latest(self, terms: Terms) -> Flow[tuple[int, float]]:
+    def read_stats(self, terms: Terms) -> Flow[tuple[int, float]]:
         """The number of entries, and the time when the last one was written."""
 
-        def look(entries: Entries) -> tuple[int, float]:
+        def look(entries: VaultEntries) -> tuple[int, float]:
             dates = [info.modified.timestamp() for info in entries.list(None) if info.modified is not None]
             return len(dates), max(dates, default=0.0)
 
-        return self._sealed.read(look, terms, (0, 0.0))
+        return self._vault.read(look, terms, (0, 0.0))
 
 
-def _drop(entries: Entries, service: str | None, names: Sequence[str]) -> None:
+def _drop(entries: VaultEntries, service: str | None, names: Sequence[str]) -> None:
     for info in entries.list(service):
         if not names or info.name in names:
             entries.delete(Ref(info.service, info.name))

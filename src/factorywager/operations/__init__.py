@@ -5,13 +5,20 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ..audit import Audited
-from ..chain import ChainedOperations
-from ..chain.links import Guarded, Link, Links, Protected, Reserved, Unlocker
-from ..history import History
-from ..model.operation import NOBODY, Caller
+from ..audit import AuditMiddleware
+from ..chain import BaseOperations
+from ..chain.links import (
+    GuardedMiddleware,
+    Middleware,
+    MiddlewareStack,
+    ProtectionMiddleware,
+    ReservedServiceMiddleware,
+    Unlocker,
+)
+from ..history import HistoryMiddleware
+from ..model.operation import ANONYMOUS_CALLER, Caller
 from ..model.settings import is_behind_broker
-from ..stores.choice import Choice
+from ..stores.choice import StoreChoice
 from ..stores.store import Store
 
 if TYPE_CHECKING:
@@ -21,7 +28,7 @@ if TYPE_CHECKING:
     from ..chain.observers import Observer
     from ..formats.age.keys import PrivateKey
     from ..model import Ref
-    from ..offline import Offline
+    from ..offline import OfflineMiddleware
     from ..protection.keys import KeyRecord
 
 
@@ -43,7 +50,7 @@ def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
     return ask_for_key(record, refs)
 
 
-class Operations(ChainedOperations):
+class Operations(BaseOperations):
     """The operations on one store, with the standard middleware, a timeout and prompt settings.
 
     Args:
@@ -64,35 +71,40 @@ class Operations(ChainedOperations):
 
     def __init__(
         self,
-        store: Store | Choice,
+        store: Store | StoreChoice,
         *,
         timeout: float | None = 30.0,
         interactive: bool = False,
         strict: bool | None = False,
         observers: Collection[Observer] = (),
-        links: Sequence[Link] = (),
+        links: Sequence[Middleware] = (),
         cache: Cache | None = None,
-        caller: Caller = NOBODY,
+        caller: Caller = ANONYMOUS_CALLER,
         audit: bool = False,
         history: bool = False,
-        offline: Offline | None = None,
+        offline: OfflineMiddleware | None = None,
         unlocker: Unlocker | None = None,
     ) -> None:
-        chain: list[Link] = [Audited(cache, audit), *map(Guarded, links), Reserved(), Protected()]
+        chain: list[Middleware] = [
+            AuditMiddleware(cache, audit),
+            *map(GuardedMiddleware, links),
+            ReservedServiceMiddleware(),
+            ProtectionMiddleware(),
+        ]
         if observers != ():  # a list that is empty now may have some later
-            from ..chain.observers import Observed
+            from ..chain.observers import ObserverMiddleware
 
-            chain.insert(0, Observed(observers))
+            chain.insert(0, ObserverMiddleware(observers))
         if cache is not None:
-            from ..chain.cached import Cached
+            from ..chain.cached import CacheMiddleware
 
-            chain.append(Cached(cache))
+            chain.append(CacheMiddleware(cache))
         if offline is not None:
             chain.append(offline)
-        chain.append(History(history))
+        chain.append(HistoryMiddleware(history))
         super().__init__(
             store,
-            Links(chain),
+            MiddlewareStack(chain),
             timeout=timeout,
             interactive=interactive,
             strict=strict,
@@ -103,7 +115,7 @@ class Operations(ChainedOperations):
         self.offline = offline
         self._given: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
 
-    def on(self, store: Store | Choice) -> Self:
+    def on(self, store: Store | StoreChoice) -> Self:
         """Return operations on another store with the same settings, middleware and observers, but no cache."""
         return type(self)(
             store,
@@ -124,4 +136,4 @@ class Operations(ChainedOperations):
         if self.offline is None:
             return self
         offline = type(self.offline)(self.offline.seconds, serves=False)
-        return self._but(offline=offline, _links=self._links.replacing(self.offline, offline))
+        return self._copy_with(offline=offline, _links=self._links.replacing(self.offline, offline))

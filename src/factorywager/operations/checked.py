@@ -30,7 +30,7 @@ def create(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
         )
 
 
-def made(operations: Operations, ref: Ref, make: Callable[[], Secret]) -> Flow[Secret]:
+def get_or_create(operations: Operations, ref: Ref, make: Callable[[], Secret]) -> Flow[Secret]:
     """The entry's value; if there is none, one is made and stored first.
 
     It is what the store returns after writing: of two programs that make it at the same time, both get one value.

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
 from ..flow import Flow
-from ..ledger.leaks import KnownValues, Leak
+from ..ledger.leaks import Leak, LeakRecords
 from ..model import Ref, Secret, Version
 from ..model.operation import Verb
 from ..model.secret import is_protected
@@ -20,7 +20,7 @@ from ..stores.store import Store, Terms
 from . import Operations
 
 
-class EarlierValue(NamedTuple):
+class PreviousVersion(NamedTuple):
     """A value that an entry had.
 
     Attributes:
@@ -37,7 +37,7 @@ class EarlierValue(NamedTuple):
     is_revoked: bool = False
 
 
-class KeptValues(NamedTuple):
+class PreviousVersions(NamedTuple):
     """The previous versions that were found in a store.
 
     Attributes:
@@ -45,19 +45,19 @@ class KeptValues(NamedTuple):
         unasked: the entries whose earlier values the store was not asked for.
     """
 
-    values: list[EarlierValue]
+    values: list[PreviousVersion]
     unasked: set[Ref]
 
 
-def earlier(
+def find_previous_versions(
     operations: Operations,
     refs: Collection[Ref],
-    known: KnownValues,
+    known: LeakRecords,
     *,
     asks: bool = False,
     revoked: bool = False,
     decrypts: bool = False,
-) -> Flow[KeptValues]:
+) -> Flow[PreviousVersions]:
     """The earlier values of these entries that may still be valid.
 
     Args:
@@ -71,33 +71,35 @@ def earlier(
     """
     operations = operations.internally("searched for earlier values").stored()
     lost = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
-    found: list[EarlierValue] = []
+    found: list[PreviousVersion] = []
     unasked: set[Ref] = set()
     for service in sorted({ref.service for ref in refs}):
         names = sorted(ref.name for ref in refs if ref.service == service)
-        formers = yield from operations.administer(Verb.GET_VERSION, _at_hand(service, names), service, *names)
+        formers = yield from operations.administer(Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names)
         if formers is None:
             wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in lost)]
             unasked |= {Ref(service, name) for name in names if name not in wanted}
-            formers = yield from _one_by_one(operations, service, wanted)
+            formers = yield from _read_one_by_one(operations, service, wanted)
         for name, version, stored in formers:
             ref = Ref(service, name)
             if stored is None or (is_protected(stored) and not decrypts):
-                found.append(EarlierValue(ref, None, version, None))
+                found.append(PreviousVersion(ref, None, version, None))
                 continue
             value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
-            leak = next((each for each in lost if each.ref == ref and (each.is_of(value) or each.is_of(stored))), None)
+            leak = next(
+                (each for each in lost if each.ref == ref and (each.matches(value) or each.matches(stored))), None
+            )
             is_revoked = leak is None and known.is_revoked(value)
             if revoked or not is_revoked:
-                found.append(EarlierValue(ref, value, version, leak, is_revoked))
+                found.append(PreviousVersion(ref, value, version, leak, is_revoked))
             else:
                 value.wipe()
     kept = [each.leak for each in found]
-    found += [EarlierValue(leak.ref, None, None, leak) for leak in lost if leak not in kept]
-    return KeptValues(found, unasked)
+    found += [PreviousVersion(leak.ref, None, None, leak) for leak in lost if leak not in kept]
+    return PreviousVersions(found, unasked)
 
 
-def _at_hand(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:
+def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:
     """Reads what a store has at hand; ``None`` if it has to be asked for each value."""
 
     def read(store: Store, terms: Terms) -> Flow[Formers | None]:
@@ -108,7 +110,7 @@ def _at_hand(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flo
     return read
 
 
-def _one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[Formers]:
+def _read_one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[Formers]:
     found: Formers = []
     for name in names:
         ref = Ref(service, name)

@@ -9,7 +9,7 @@ from ..errors import AccessDeniedError, ConflictError, CorruptError
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.ref import is_reserved
-from ..model.reference import LONGEST, SCHEME, Reference, parse
+from ..model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, parse
 from . import Operations
 
 K = TypeVar("K")
@@ -47,21 +47,21 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
         if kept is None:
             raise operations.missing(ref, f", or it has no version {version}")
         value = kept
-    return value if field is None else part(operations, ref, value, field)
+    return value if field is None else select_field(operations, ref, value, field)
 
 
-def part(operations: Operations, ref: Ref, value: Secret, field: str) -> Secret:
+def select_field(operations: Operations, ref: Ref, value: Secret, field: str) -> Secret:
     """The part of a value, which is wiped, that a JSON pointer names.
 
     Raises:
         CorruptError: the value is not JSON, or has no such part.
     """
-    from ..model.fields import InvalidError, field_of
+    from ..model.fields import InvalidValueError, extract_field
 
     try:
         with value.bytes as view:
-            return Secret(field_of(bytes(view), field))
-    except InvalidError as error:
+            return Secret(extract_field(bytes(view), field))
+    except InvalidValueError as error:
         raise operations.error(CorruptError, f"the value {error}", ref) from None
     finally:
         value.wipe()
@@ -84,7 +84,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
         AccessDeniedError: it refers to an entry that belongs to this program itself, or of a service not ``within``.
     """
     seen: list[Reference] = []
-    while (text := _text(value)) is not None:
+    while (text := _get_reference_text(value)) is not None:
         value.wipe()
         reference = parse(text)
         if reference in seen:
@@ -108,24 +108,24 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
     return value
 
 
-def filled(operations: Operations, texts: Mapping[K, str]) -> Flow[dict[K, str]]:
+def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[dict[K, str]]:
     """Texts with values in the place of their references, which `migrate --replace` leaves in the files of tools.
 
     Raises:
         NotFoundError, ConflictError, CorruptError, AccessDeniedError: as `follow`.
     """
-    made = dict(texts)
+    resolved = dict(texts)
     for key, text in texts.items():
         if SCHEME in text:
-            from ..model.references import references, replaced
+            from ..model.references import find_references, replace_references
 
             found = {}
-            for reference in references(text):
+            for reference in find_references(text):
                 check_reachable(operations, reference.ref.service)
                 value = yield from follow(operations, (yield from read(operations, reference)))
                 found[reference] = operations.text(reference.ref, value)
-            made[key] = replaced(text, found)
-    return made
+            resolved[key] = replace_references(text, found)
+    return resolved
 
 
 def check_reachable(operations: Operations, service: str) -> None:
@@ -145,9 +145,9 @@ def check_reachable(operations: Operations, service: str) -> None:
         )
 
 
-def _text(value: Secret) -> str | None:
+def _get_reference_text(value: Secret) -> str | None:
     """The text of a value that is a reference.  Of any other value nothing leaves locked memory."""
     with value.bytes as view:
-        if len(view) > LONGEST or view[: len(_SCHEME)] != _SCHEME:
+        if len(view) > MAX_REFERENCE_LENGTH or view[: len(_SCHEME)] != _SCHEME:
             return None
     return value.reveal()

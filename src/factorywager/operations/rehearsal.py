@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple, cast
 
 from ..flow import Flow
 from ..model.operation import Verb
-from ..stores.rehearsal import Unwritten
+from ..stores.rehearsal import DryRunStore
 from ..stores.store import Store, Terms
 from . import Operations
 
 if TYPE_CHECKING:
-    from ..stores.choice import Choice
+    from ..stores.choice import StoreChoice
 
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
 
 # unlocking and locking write no entry, and change what the next command finds all the same
-_REHEARSED = frozenset({*(verb for verb in Verb.ALL if verb.writes), Verb.UNLOCK, Verb.LOCK})
+_DRY_RUN_VERBS = frozenset({*(verb for verb in Verb.ALL if verb.writes), Verb.UNLOCK, Verb.LOCK})
 
 
-class Rehearsal(Operations):
+class DryRunOperations(Operations):
     """Operations whose writes go to a wrapper that checks them without changing the store.
 
     All middleware still sees each operation, with `Caller.rehearsing` set, and may reject it.
@@ -29,11 +29,11 @@ class Rehearsal(Operations):
     .. versionadded:: 1.4
     """
 
-    def __init__(self, store: Store | Choice, **conditions: Any) -> None:
+    def __init__(self, store: Store | StoreChoice, **conditions: Any) -> None:
         super().__init__(store, **conditions)
         self.caller = self.caller._replace(rehearsing=True)
 
-    def _do(
+    def _run_operation(
         self,
         verb: Verb,
         service: str | None,
@@ -41,7 +41,7 @@ class Rehearsal(Operations):
         act: Callable[[Store, Terms, *Ts], Flow[T]],
         *args: *Ts,
     ) -> Flow[T]:
-        def rehearsed(store: Store, terms: Terms, *args: *Ts) -> Flow[T]:
-            return act(cast("Store", Unwritten(store)), terms, *args)
+        def act_dry_run(store: Store, terms: Terms, *args: *Ts) -> Flow[T]:
+            return act(cast("Store", DryRunStore(store)), terms, *args)
 
-        return super()._do(verb, service, names, rehearsed if verb in _REHEARSED else act, *args)
+        return super()._run_operation(verb, service, names, act_dry_run if verb in _DRY_RUN_VERBS else act, *args)

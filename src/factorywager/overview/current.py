@@ -8,42 +8,42 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..project import current
-from .gathering import Gathering, Subject
+from .gathering import OverviewBuilder, OverviewScope
 
 if TYPE_CHECKING:
     from ..cli.session import Session
 
-UNUSED: Final = 90 * 86_400  # seconds
+DEFAULT_UNUSED_SECONDS: Final = 90 * 86_400  # seconds
 
 
-def gathering(
+def create_overview_builder(
     session: Session,
     *,
     everywhere: bool | None = False,
-    unused: int = UNUSED,
+    unused: int = DEFAULT_UNUSED_SECONDS,
     paths: Sequence[str] = (),
     services: Sequence[str] | None = None,
-) -> Gathering:
+) -> OverviewBuilder:
     """
     Args:
-        everywhere, paths: as in `Subject`.
+        everywhere, paths: as in `OverviewScope`.
         unused: seconds.
         services: in the place of the session's own.
 
     Raises:
         ArgumentValueError: the project's file is not valid.
     """
-    subject = Subject(
+    subject = OverviewScope(
         session.operations,
-        session.own if services is None else services,
+        session.services if services is None else services,
         session.options.service,
         everywhere,
         partial(current.resolver, session),
-        session.another,
+        session.open_store,
         timedelta(seconds=unused),
         paths,
         session.store_option,
         session.settings.named_store,
         not session.has_named_service,
     )
-    return Gathering(subject, datetime.now(UTC))
+    return OverviewBuilder(subject, datetime.now(UTC))

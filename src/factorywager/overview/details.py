@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..project.resolver import Resolver
 
 
-class Details(NamedTuple):
+class EntryDetails(NamedTuple):
     """An entry's versions, sources, uses and rotation settings.
 
     Attributes:
@@ -34,13 +34,15 @@ class Details(NamedTuple):
     is_protected: bool = False
 
 
-def details(operations: Operations, resolver: Callable[[], Resolver], variable: str | None, ref: Ref) -> Flow[Details]:
+def read_entry_details(
+    operations: Operations, resolver: Callable[[], Resolver], variable: str | None, ref: Ref
+) -> Flow[EntryDetails]:
     """
     Args:
         resolver: of this directory's project; raises `NotFoundError` outside of one.
         variable: the project's, if it has one for the entry.
     """
-    from ..migration.file_references import file_references
+    from ..migration.file_references import find_file_references
 
     versions: Sequence[Version] = ()
     with suppress(FactoryWagerError):  # the store keeps none
@@ -51,18 +53,18 @@ def details(operations: Operations, resolver: Callable[[], Resolver], variable: 
     with suppress(NotFoundError):
         declaration = None if variable is None else resolver().manifest.declarations.get(variable)
         if declaration is not None:
-            sources = resolver().places(declaration)
+            sources = resolver().describe_sources(declaration)
             places += resolver().manifest.declared_at(declaration.variable)
-            rotation = _touched(declaration)
+            rotation = _describe_rotation(declaration)
     with suppress(FactoryWagerError):  # records that cannot be opened
-        places += [file for file, _ in (yield from file_references(operations, ref))]
+        places += [file for file, _ in (yield from find_file_references(operations, ref))]
     is_protected = False
     with suppress(FactoryWagerError):  # the store is locked
         is_protected = bool((yield from operations.find_protected(ref.service, [ref.name])))
-    return Details(versions, sources, places, rotation, is_protected)
+    return EntryDetails(versions, sources, places, rotation, is_protected)
 
 
-def _touched(declaration: Declaration) -> list[str]:
+def _describe_rotation(declaration: Declaration) -> list[str]:
     said = dict(declaration.rotate or {})
     if not said:
         return []

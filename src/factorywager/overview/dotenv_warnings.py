@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ..migration.importing.cautions import list_reader_warnings
 from ..migration.importing.plaintext import list_plaintext_warnings
-from ..migration.importing.readers import Survey
+from ..migration.importing.readers import RepositorySurvey
 from ..project.dotenv.hiding import describe_hiding_line
 from ..project.dotenv.setters import list_setter_warnings
 from ..project.inventory import take_inventory
@@ -27,7 +27,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
         offline: whether to leave out those that depend on the store.
     """
     warnings: list[str] = []
-    survey = cache(Survey)  # one walk serves all apps
+    survey = cache(RepositorySurvey)  # one walk serves all apps
     for each in chain([resolver], resolver.open_members()):
         try:
             for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:

@@ -16,12 +16,12 @@ from ..model import Info, Ref
 from ..model.settings import FORWARDED, Settings
 from ..model.shell import quote_argument
 from ..operations import Operations
-from ..project.location import here
-from ..stores.provider import is_alone
-from .overview import UNUSED_NOT_CHECKED, Overview, with_copies
+from ..project.location import get_current_directory
+from ..stores.provider import is_user_store
+from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
 
 if TYPE_CHECKING:
-    from ..broker.uses import Use
+    from ..broker.uses import RuleUse
     from ..ledger.leaks import Leak
     from ..project.manifest.compiled import Manifest
     from ..project.resolver import Resolver
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 _RECENT: Final = timedelta(days=7)  # a request that was refused before then needs nobody any more
 
 
-class Subject(NamedTuple):
+class OverviewScope(NamedTuple):
     """What an overview is about.
 
     Attributes:
@@ -59,7 +59,7 @@ class Subject(NamedTuple):
     in_project: bool = True
 
 
-class Gathering:
+class OverviewBuilder:
     """Collects the parts of an `Overview`.
 
     Args:
@@ -69,50 +69,50 @@ class Gathering:
         overview: the parts collected so far.
     """
 
-    def __init__(self, subject: Subject, now: datetime) -> None:
+    def __init__(self, subject: OverviewScope, now: datetime) -> None:
         self.subject = subject
         self.overview = Overview(now, services=subject.services, option=subject.option)
         self._manifests: list[Manifest] = []  # of the project's folders and profiles
 
-    def all(self) -> Flow[Overview]:
+    def build(self) -> Flow[Overview]:
         """Every part.
 
         Raises:
             FactoryWagerError: one of them fails.
         """
-        for _, part in self.parts():
+        for _, part in self.list_steps():
             yield from part
         return self.overview
 
-    def parts(self) -> Iterator[tuple[str, Flow[None]]]:
+    def list_steps(self) -> Iterator[tuple[str, Flow[None]]]:
         """Each part, under its name; they are to be run in this order."""
-        yield "entries", self._entries()
-        yield "the manifest", self._project()
-        yield "blocked requests", self._refused()
-        yield "leaks", self._leaks()
-        yield "the team file", self._team()
+        yield "entries", self._load_entries()
+        yield "the manifest", self._load_project()
+        yield "blocked requests", self._load_blocked_requests()
+        yield "leaks", self._load_leaks()
+        yield "the team file", self._check_team_file()
         yield "the dotenv files", self._search_dotenv_files()
         yield "the git hooks", self._check_git_hooks()
         yield "the backup timers", self._check_timers()
-        yield "plaintext copies", self._copies()
-        yield "usage", self._readers()
+        yield "plaintext copies", self._scan_for_copies()
+        yield "usage", self._load_usage()
 
-    def miss(self, part: str, error: FactoryWagerError) -> None:
+    def record_failure(self, part: str, error: FactoryWagerError) -> None:
         """Note that a part has failed."""
-        self._say(f"could not check {part}: {error}")
+        self._add_unknown(f"could not check {part}: {error}")
 
     def _add(self, **parts: object) -> None:
         self.overview = self.overview._replace(**parts)  # type: ignore[arg-type]
 
-    def _say(self, unknown: str) -> None:
+    def _add_unknown(self, unknown: str) -> None:
         self._add(unknown=[*self.overview.unknown, unknown])
 
-    def _entries(self) -> Flow[None]:
+    def _load_entries(self) -> Flow[None]:
         operations, services = self.subject.operations, self.subject.services
         yield from operations.serving(operations.terms())  # which gives the store its name
         store = operations.name
-        everywhere = is_alone(store) if self.subject.everywhere is None else self.subject.everywhere
-        if everywhere or is_alone(store):  # which has few entries; a server may have very many
+        everywhere = is_user_store(store) if self.subject.everywhere is None else self.subject.everywhere
+        if everywhere or is_user_store(store):  # which has few entries; a server may have very many
             every = yield from operations.list()
         else:
             every = []
@@ -132,18 +132,18 @@ class Gathering:
             listed=len(every),
             saved=saved,
             spared=backups.find_spared(store),
-            unsaved=len(unsaved) if is_alone(store) else 0,
+            unsaved=len(unsaved) if is_user_store(store) else 0,
         )
 
-    def _resolver(self) -> Resolver | None:
+    def _find_resolver(self) -> Resolver | None:
         try:
             return self.subject.resolver()
         except NotFoundError:
             return None
 
-    def _project(self) -> Flow[None]:
+    def _load_project(self) -> Flow[None]:
         """The project's secrets, wherever they are; no value is kept."""
-        resolver = self._resolver()
+        resolver = self._find_resolver()
         if resolver is None:
             return
         from ..project.inventory import take_inventory
@@ -158,31 +158,31 @@ class Gathering:
         """The entries that are in the store itself."""
         return [info for info in self.overview.entries if Ref(info.service, info.name) not in self.overview.origins]
 
-    def _refused(self) -> Flow[None]:
+    def _load_blocked_requests(self) -> Flow[None]:
         """Requests that `run --broker` has refused, and that no rule allows by now."""
         yield from ()
-        resolver = self._resolver()
+        resolver = self._find_resolver()
         if resolver is None:
             return
-        from ..broker.uses import Uses, rule_for
+        from ..broker.uses import RuleUsageLog, find_matching_rule
 
         since = (self.overview.now - _RECENT).timestamp()
         entries = {variable: ref for ref, variable in reversed([*self.overview.variables.items()])}
         found = []
-        for use in Uses(resolver.project.root).all():
+        for use in RuleUsageLog(resolver.project.root).read_all():
             declaration = resolver.manifest.declarations.get(use.name)
             if declaration is None or use.outcome != "refused" or use.last < since:
                 continue
-            if rule_for(use.outcome, use.request, declaration.requests) is None:
+            if find_matching_rule(use.outcome, use.request, declaration.requests) is None:
                 ref = entries.get(use.name) or Ref(resolver.manifest.service, declaration.entry)
-                found.append((ref, _refusal(use)))
+                found.append((ref, _describe_blocked_request(use)))
         self._add(refused=found)
 
-    def _leaks(self) -> Flow[None]:
+    def _load_leaks(self) -> Flow[None]:
         """Values that others may have seen, each with the command that ends them."""
-        from ..ledger.leaks import recorded
+        from ..ledger.leaks import list_leaks_from_metadata
 
-        leaks = yield from recorded(self.subject.operations, self._list_own())
+        leaks = yield from list_leaks_from_metadata(self.subject.operations, self._list_own())
         self._add_leaks(leaks, self.overview._replace(origins={}))
 
     def _add_leaks(self, leaks: Sequence[Leak], overview: Overview) -> None:
@@ -193,7 +193,7 @@ class Gathering:
         for leak in leaks:
             if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in services):
                 continue
-            entry = overview.words(leak.ref)
+            entry = overview.format_arguments(leak.ref)
             seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
             if leak.is_open:
                 present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
@@ -202,40 +202,44 @@ class Gathering:
                 replaced.append((leak.ref, detail))
         self._add(leaked=present, replaced=replaced)
 
-    def _team(self) -> Flow[None]:
+    def _check_team_file(self) -> Flow[None]:
         """Values in the team's file that a former member could read, have leaked, or differ from the user's."""
         from ..stores.team import place
         from ..stores.team.file import STORE
 
-        overview, resolver = self.overview, self._resolver()
+        overview, resolver = self.overview, self._find_resolver()
         is_here = overview.store == STORE
         if overview.store == FORWARDED:  # the forwarding machine has the key
             return
         if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(place.find(""))):
             return
-        from ..team_admin.team import Teams
+        from ..team_admin.team import TeamOperations
 
         operations = self.subject.operations if is_here else self.subject.another(STORE)
         try:
-            team = yield from Teams(operations).status()
+            team = yield from TeamOperations(operations).status()
             if resolver is not None and not is_here:
-                yield from self._compare(operations)
+                yield from self._compare_with_team(operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
-            self._say(f"could not check what removed team members had access to: {error}")
+            self._add_unknown(f"could not check what removed team members had access to: {error}")
             return
         finally:
             if not is_here:
                 operations.close()
         overview = self.overview._replace(option=overview.option or f" --store {STORE}", variables={})
         known = [
-            (ref, f"a removed team member had access; run `fw rotate {overview.words(ref)} --leaked` to replace it")
+            (
+                ref,
+                f"a removed team member had access; run `fw rotate {overview.format_arguments(ref)} --leaked` "
+                "to replace it",
+            )
             for ref in team.exposed
         ]
         self._add(replaced=[*overview.replaced, *known])
 
-    def _compare(self, team: Operations) -> Flow[None]:
+    def _compare_with_team(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
-        from ..ledger.leaks import recorded
+        from ..ledger.leaks import list_leaks_from_metadata
         from ..project.team_copies import TeamCopies
 
         differing: dict[Ref, str] = {}
@@ -244,11 +248,11 @@ class Gathering:
             found = yield from copies.find_differences(manifest.declarations.values())
             differing |= {each.pair.own: each.detail for each in found}
         self._add(differing=list(differing.items()))
-        leaks = yield from recorded(team, (yield from team.list()))
+        leaks = yield from list_leaks_from_metadata(team, (yield from team.list()))
         self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
 
     def _search_dotenv_files(self) -> Flow[None]:
-        resolver = self._resolver() if self.subject.in_project else None
+        resolver = self._find_resolver() if self.subject.in_project else None
         if resolver is None or not (resolver.manifest.dotenvs or resolver.manifest.members):
             return
         from .dotenv_warnings import find_dotenv_warnings
@@ -256,7 +260,7 @@ class Gathering:
         try:
             self._add(warnings=(yield from find_dotenv_warnings(resolver)))
         except ArgumentValueError as error:  # an app's manifest
-            self.miss("the dotenv files", error)
+            self.record_failure("the dotenv files", error)
 
     def _check_timers(self) -> Flow[None]:
         from ..backup.timer_warnings import find_timer_warnings
@@ -270,7 +274,7 @@ class Gathering:
         found = yield from find_hook_warnings()
         self._add(warnings=[*self.overview.warnings, *(f"{detail}; {hint}" for detail, hint in found)])
 
-    def _copies(self) -> Flow[None]:
+    def _scan_for_copies(self) -> Flow[None]:
         """Search the paths that the user has named, and add what stands there."""
         if not self.subject.paths:
             return
@@ -279,34 +283,34 @@ class Gathering:
         from ..scan.scan import Scope, scan
 
         def add_others(scope: Scope, found: OtherValues) -> Flow[None]:
-            directories = [here(), *find_projects(scope.paths, (), ())]
+            directories = [get_current_directory(), *find_projects(scope.paths, (), ())]
             return add_projects(found, directories, self.subject.operations, Settings.current(), opened)
 
         with ExitStack() as opened:
             scope = Scope(self.subject.paths, service=self.subject.service, add_others=add_others)
             report = yield from scan(self.subject.operations, scope)
         self._add(report=report)
-        self.overview = with_copies(self.overview, [finding_document(finding) for finding in report.findings])
+        self.overview = add_plaintext_copies(self.overview, [finding_document(finding) for finding in report.findings])
 
-    def _readers(self) -> Flow[None]:
-        from ..health.attention import unused
+    def _load_usage(self) -> Flow[None]:
+        from ..health.attention import find_unused
         from .usage import count_usage, read_activity
 
         since = self.overview.now - self.subject.unused
         save = not self.subject.operations.caller.rehearsing
         activity = yield from read_activity(self.subject.another, since.timestamp(), save=save)
         if activity is None:
-            self._say(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
+            self._add_unknown(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
             return
         usage = count_usage(activity, self.overview.now)
-        found = unused(self._list_own(), usage, since, reaches=activity.reaches)
+        found = find_unused(self._list_own(), usage, since, reaches=activity.reaches)
         self._add(usage=usage, unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"
-            self._say(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
+            self._add_unknown(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
 
 
-def _refusal(use: Use) -> str:
+def _describe_blocked_request(use: RuleUse) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
     command = f"fw rule add {use.name} {quote_argument(use.request)}"
     return f"{use.request} was blocked {times}; run `{command}` to allow it"

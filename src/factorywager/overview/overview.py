@@ -7,20 +7,20 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..health.attention import AttentionReason, Needy, attention
+from ..health.attention import AttentionItem, AttentionReason, find_attention_items
 from ..model import Info, Ref
 from ..model.ref import entry_name
 from ..model.shell import quote_argument
-from ..scan.finding import words_of
+from ..scan.finding import format_entry_arguments
 
 if TYPE_CHECKING:
-    from ..scan.scan import Report
-    from .usage import Usage
+    from ..scan.scan import ScanReport
+    from .usage import EntryUsage
 
 UNUSED_NOT_CHECKED: Final = "unused secrets were not checked"  # starts an item of `unknown`
 
 
-class Origin(NamedTuple):
+class SecretOrigin(NamedTuple):
     """Where a secret of the project is, if not in the store that the overview is about.
 
     Attributes:
@@ -34,7 +34,7 @@ class Origin(NamedTuple):
     is_used: bool
 
 
-class OverviewParts(NamedTuple):
+class OverviewFields(NamedTuple):
     """The parts arrive one after the other; until then they are empty.
 
     Attributes:
@@ -76,7 +76,7 @@ class OverviewParts(NamedTuple):
     is_everywhere: bool = False
     project: str = ""
     entries: Sequence[Info] = ()
-    origins: Mapping[Ref, Origin] = {}
+    origins: Mapping[Ref, SecretOrigin] = {}
     elsewhere: Mapping[str, int] = {}
     listed: int = 0
     saved: datetime | None = None
@@ -93,21 +93,21 @@ class OverviewParts(NamedTuple):
     replaced: Sequence[tuple[Ref, str]] = ()
     refused: Sequence[tuple[Ref, str]] = ()
     differing: Sequence[tuple[Ref, str]] = ()
-    usage: Mapping[Ref, Usage] = {}
+    usage: Mapping[Ref, EntryUsage] = {}
     unused: Mapping[Ref, str] | None = None
     is_searched: bool = False
-    report: Report | None = None
+    report: ScanReport | None = None
     unknown: Sequence[str] = ()
     is_partial: bool = False
 
 
-class Overview(OverviewParts):
+class Overview(OverviewFields):
     """The metadata of a store's entries, and the problems derived from it."""
 
     @cached_property
-    def found(self) -> Sequence[Needy]:
+    def findings(self) -> Sequence[AttentionItem]:
         """Everything that deserves a look, the most urgent first."""
-        return attention(
+        return find_attention_items(
             self.entries,
             self.now,
             due=self.due,
@@ -120,14 +120,14 @@ class Overview(OverviewParts):
         )
 
     @cached_property
-    def needy(self) -> Sequence[Needy]:
+    def needing_attention(self) -> Sequence[AttentionItem]:
         """The entries that need somebody."""
-        return [each for each in self.found if each.why is not AttentionReason.FREE]
+        return [each for each in self.findings if each.why is not AttentionReason.FREE]
 
     @property
     def has_problems(self) -> bool:
         """Whether a secret needs attention, is missing or could not be checked, or there is a warning."""
-        return bool(self.needy or self.missing or self.failures or self.warnings)
+        return bool(self.needing_attention or self.missing or self.failures or self.warnings)
 
     def get_name(self, ref: Ref) -> str:
         """The name that the user knows: the project's variable, if the secret has one."""
@@ -144,15 +144,15 @@ class Overview(OverviewParts):
         name = self.get_name(ref)
         return name if entry_name(name) == ref.name else ref.name
 
-    def words(self, ref: Ref) -> str:
+    def format_arguments(self, ref: Ref) -> str:
         """An entry as a command takes it here: by its name alone, if that is enough."""
         is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
-        name = quote_argument(self.get_argument(ref)) if is_plain else words_of(*ref)
+        name = quote_argument(self.get_argument(ref)) if is_plain else format_entry_arguments(*ref)
         store = self.origins[ref].store if ref in self.origins else None
         return f"{name}{self.option if store is None else f' --store {store}'}"
 
 
-def with_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:
+def add_plaintext_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:
     """The same, with copies in plain text.
 
     Args:

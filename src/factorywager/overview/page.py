@@ -11,16 +11,16 @@ from itertools import groupby
 from typing import Final
 
 from ..flow import Deadline, Flow, Work
-from ..health.attention import AttentionReason, Needy
+from ..health.attention import AttentionItem, AttentionReason
 from ..model import Info, Ref
-from ..transports.files.writing import rehearse_over, write_over
+from ..transports.files.writing import check_can_write, write_atomically
 from .overview import Overview
-from .usage import DAYS, Usage
-from .wording import LABELS, answer, describe_missing, unknown
+from .usage import CHART_DAYS, EntryUsage
+from .wording import LABELS, describe_missing, format_summary, list_unchecked
 
-_PATIENCE: Final = 10.0  # seconds for the file
+_WRITE_TIMEOUT: Final = 10.0  # seconds for the file
 _BARS: Final = 30
-_SOON: Final = timedelta(days=14)
+_EXPIRY_WARNING: Final = timedelta(days=14)
 _COMMAND: Final = re.compile("`([^`]*)`")
 
 _STYLE: Final = (
@@ -46,21 +46,21 @@ _POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'"
 _TONES: Final = {AttentionReason.LEAKED: "urgent", AttentionReason.UNUSED: "quiet"}
 
 
-def write(path: str, page: str) -> Flow[None]:
+def write_page(path: str, page: str) -> Flow[None]:
     """Write a page, in place of what the file held.
 
     Raises:
-        ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_over`.
+        ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_atomically`.
     """
-    yield Work(lambda: write_over(os.path.abspath(path), page.encode(), 0o644), Deadline(_PATIENCE))
+    yield Work(lambda: write_atomically(os.path.abspath(path), page.encode(), 0o644), Deadline(_WRITE_TIMEOUT))
 
 
-def rehearse(path: str) -> Flow[None]:
-    """Refuse what `write` would refuse."""
-    yield Work(lambda: rehearse_over(os.path.abspath(path)), Deadline(_PATIENCE))
+def check_page_path(path: str) -> Flow[None]:
+    """Refuse what `write_page` would refuse."""
+    yield Work(lambda: check_can_write(os.path.abspath(path)), Deadline(_WRITE_TIMEOUT))
 
 
-def html(overview: Overview, shown: Callable[[str], str]) -> str:
+def render_html(overview: Overview, shown: Callable[[str], str]) -> str:
     """The page.
 
     Args:
@@ -77,64 +77,72 @@ class _Page:
     def lines(self) -> Iterator[str]:
         overview = self._overview
         title = overview.project or overview.store
-        needy = overview.needy
+        needy = overview.needing_attention
         yield '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         yield '<meta name="viewport" content="width=device-width,initial-scale=1">'
         yield f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
-        yield f"<title>{self._text(title)} - fw status</title><style>{_STYLE}</style></head><body>"
-        yield f"<h1>{self._foreign(title)}</h1>"
-        yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._text(answer(overview))}</p>'
+        yield f"<title>{self._escape(title)} - fw status</title><style>{_STYLE}</style></head><body>"
+        yield f"<h1>{self._render_name(title)}</h1>"
+        yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._escape(format_summary(overview))}</p>'
         yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
-        yield from (f"<p>{self._sentence(note)}</p>" for note in (*describe_missing(overview), *overview.warnings))
+        yield from (
+            f"<p>{self._render_sentence(note)}</p>" for note in (*describe_missing(overview), *overview.warnings)
+        )
         if needy:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
-            yield from map(self._needy, needy)
+            yield from map(self._render_finding, needy)
             yield "</tbody></table>"
         for service, infos in groupby(overview.entries, lambda info: info.service):
-            yield f"<h2>{self._foreign(service)}</h2><table class='all'><thead>"
-            yield f"<tr><th>secret<th>last changed<th>expires<th>reads in {DAYS} days<th>last read</tr></thead><tbody>"
-            yield from map(self._entry, infos)
+            yield f"<h2>{self._render_name(service)}</h2><table class='all'><thead>"
+            yield (
+                f"<tr><th>secret<th>last changed<th>expires<th>reads in {CHART_DAYS} days"
+                "<th>last read</tr></thead><tbody>"
+            )
+            yield from map(self._render_entry, infos)
             yield "</tbody></table>"
-        if notes := unknown(overview):
+        if notes := list_unchecked(overview):
             yield "<h2>Not checked</h2>"
-            yield from (f'<p class="quiet">{self._sentence(note)}</p>' for note in notes)
+            yield from (f'<p class="quiet">{self._render_sentence(note)}</p>' for note in notes)
         yield "</body></html>"
 
-    def _needy(self, needy: Needy) -> str:
+    def _render_finding(self, needy: AttentionItem) -> str:
         tone = _TONES.get(needy.why, "soon")
         why = f'<td class="{tone}">{LABELS[needy.why]}'
         return (
-            f"<tr><td>{self._foreign(self._overview.get_name(needy.ref))}{why}<td>{self._sentence(needy.detail)}</tr>"
+            f"<tr><td>{self._render_name(self._overview.get_name(needy.ref))}{why}"
+            f"<td>{self._render_sentence(needy.detail)}</tr>"
         )
 
-    def _entry(self, info: Info) -> str:
+    def _render_entry(self, info: Info) -> str:
         overview = self._overview
         ref = Ref(info.service, info.name)
-        name = self._foreign(overview.get_name(ref))
-        is_near = info.expires is not None and info.expires <= overview.now + _SOON
-        expires = f'<td class="{"soon" if is_near else ""}">{_day(info.expires)}'
+        name = self._render_name(overview.get_name(ref))
+        is_near = info.expires is not None and info.expires <= overview.now + _EXPIRY_WARNING
+        expires = f'<td class="{"soon" if is_near else ""}">{_format_day(info.expires)}'
         usage = overview.usage.get(ref)
         reads = (
-            "<td><td>" if usage is None else f"<td>{_chart(usage)}<td>{_day(usage.last)}, {self._text(usage.program)}"
+            "<td><td>"
+            if usage is None
+            else f"<td>{_render_chart(usage)}<td>{_format_day(usage.last)}, {self._escape(usage.program)}"
         )
-        return f"<tr><td>{name}<td>{_day(info.modified or info.created)}{expires}{reads}</tr>"
+        return f"<tr><td>{name}<td>{_format_day(info.modified or info.created)}{expires}{reads}</tr>"
 
-    def _text(self, text: str) -> str:
+    def _escape(self, text: str) -> str:
         return escape(self._shown(text))
 
-    def _foreign(self, text: str) -> str:
+    def _render_name(self, text: str) -> str:
         """A name, which must not reorder what stands around it (HTML, 4.5.24)."""
-        return f"<bdi>{self._text(text)}</bdi>"
+        return f"<bdi>{self._escape(text)}</bdi>"
 
-    def _sentence(self, text: str) -> str:
-        return _COMMAND.sub(r"<code>\1</code>", self._text(text))
+    def _render_sentence(self, text: str) -> str:
+        return _COMMAND.sub(r"<code>\1</code>", self._escape(text))
 
 
-def _day(moment: datetime | None) -> str:
+def _format_day(moment: datetime | None) -> str:
     return "" if moment is None else f"{moment.astimezone():%Y-%m-%d}"
 
 
-def _chart(usage: Usage) -> str:
+def _render_chart(usage: EntryUsage) -> str:
     counts = usage.counts(_BARS)
     most = max(counts) or 1
     bars = "".join(

@@ -1,4 +1,4 @@
-"""`Usage`: which programs have read an entry, and when, by the audit log."""
+"""`EntryUsage`: which programs have read an entry, and when, by the audit log."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from ..audit.summaries import Activity, summarize_log
-from ..audit.switching import directory, seed_of
-from ..audit.writing import look
+from ..audit.switching import get_log_directory, read_seed
+from ..audit.writing import read_log_state
 from ..flow import Flow
 from ..health.attention import is_use
 from ..model import Ref
 from ..operations import Operations
 
-DAYS: Final = 90  # that a chart shows
+CHART_DAYS: Final = 90  # that a chart shows
 _DAY: Final = 86_400 * 10**6  # microseconds
 
 
-class Usage(NamedTuple):
+class EntryUsage(NamedTuple):
     """The reads of one entry.
 
     Attributes:
@@ -36,15 +36,15 @@ class Usage(NamedTuple):
     programs: Mapping[str, int]
 
     def counts(self, number: int) -> list[int]:
-        """The reads of the last `DAYS`, in so many parts, the earliest first."""
+        """The reads of the last `CHART_DAYS`, in so many parts, the earliest first."""
         found = [0] * number
         for ago, reads in self.days.items():
-            if ago < DAYS:
-                found[number - 1 - ago * number // DAYS] += reads
+            if ago < CHART_DAYS:
+                found[number - 1 - ago * number // CHART_DAYS] += reads
         return found
 
 
-def count_usage(activity: Activity, now: datetime) -> dict[Ref, Usage]:
+def count_usage(activity: Activity, now: datetime) -> dict[Ref, EntryUsage]:
     """The reads of each entry that has any.
 
     Args:
@@ -73,7 +73,7 @@ def count_usage(activity: Activity, now: datetime) -> dict[Ref, Usage]:
         for refs in every:
             by_day.update(days[refs])
             by_program.update(programs[refs])
-        found[ref] = Usage(datetime.fromtimestamp(time / 1e6, UTC), program, by_day, by_program)
+        found[ref] = EntryUsage(datetime.fromtimestamp(time / 1e6, UTC), program, by_day, by_program)
     return found
 
 
@@ -98,13 +98,13 @@ def read_activity(keeper_of: Callable[[str], Operations], since: float, *, save:
     Raises:
         StoreError: the log, or its key, cannot be read.
     """
-    path = directory()
-    state = look(path)
+    path = get_log_directory()
+    state = read_log_state(path)
     if state is None:
         return None
     keeper = keeper_of(state.store)
     try:
-        seed = yield from seed_of(keeper, state)
+        seed = yield from read_seed(keeper, state)
     finally:
         keeper.close()
     return summarize_log(path, seed, since, save=save)

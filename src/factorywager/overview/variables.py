@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ..model import Info, Ref
-from ..project.manifest.policy import due
-from .overview import Origin, Overview
+from ..project.manifest.policy import compute_due_date
+from .overview import Overview, SecretOrigin
 
 if TYPE_CHECKING:
-    from ..project.inventory import Inventory, Place
+    from ..project.inventory import Inventory, ValueLocation
     from ..project.resolver import Resolver
 
 
@@ -23,7 +23,7 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         is_whole: whether it is about the whole project, and so gets the entries of other services and sources too.
     """
     entries = {Ref(info.service, info.name): info for info in overview.entries}
-    places: dict[Ref, Place] = {}
+    places: dict[Ref, ValueLocation] = {}
     origins, elsewhere = {}, Counter(overview.elsewhere)
     for place in inventory.places:
         is_here = (place.kind if place.operations is None else place.operations.name) == overview.store
@@ -34,12 +34,14 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         if ref not in entries and is_here:
             elsewhere -= Counter([ref.service])
         elif not is_here:
-            origins[ref] = Origin(place.description, _name_store(place), place.is_used and place.is_selected)
+            origins[ref] = SecretOrigin(place.description, _name_store(place), place.is_used and place.is_selected)
         entries.setdefault(ref, place.info or Info(*ref, place.kind))
     used = {place.ref: place for place in inventory.places if place.is_used and place.ref and place.ref in places}
     dates = {}
     for ref, place in used.items():
-        if (info := place.info) and (date := due(place.declaration, info.modified or info.created, info.expires)):
+        if (info := place.info) and (
+            date := compute_due_date(place.declaration, info.modified or info.created, info.expires)
+        ):
             dates[ref] = date
     order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
     failures = {f"could not read {each.description}: {each.error}": each for each in inventory.failures if is_whole}
@@ -57,21 +59,21 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         failures=[text for text, place in failures.items() if place.is_selected],
         unknown=[*overview.unknown, *(text for text, place in failures.items() if not place.is_selected)],
         by_hand={ref for ref, place in used.items() if (place.declaration.rotate or {}).get("driver") == "by-hand"},
-        due={ref: date.said(overview.now) for ref, date in dates.items() if date.at <= overview.now},
+        due={ref: date.describe(overview.now) for ref, date in dates.items() if date.at <= overview.now},
         governed=frozenset(dates),
     )
 
 
-def _name_value(inventory: Inventory, place: Place) -> Ref | None:
+def _name_value(inventory: Inventory, place: ValueLocation) -> Ref | None:
     """The key for a secret that has no entry in any store, such as one from the environment."""
     if place.error or not (place.is_used and place.declaration.secret):
         return None
     if any(each.ref and each.resolver is place.resolver for each in inventory.list_places(place.variable)):
         return None
-    return Ref(place.resolver.manifest.home_of(place.variable), place.declaration.entry)
+    return Ref(place.resolver.manifest.find_home_service(place.variable), place.declaration.entry)
 
 
-def _name_store(place: Place) -> str | None:
+def _name_store(place: ValueLocation) -> str | None:
     """A source with an address or credentials of its own is not the store that ``--store`` would open."""
     if place.operations is None or place.source is None:
         return None
@@ -87,7 +89,7 @@ def _find_missing(inventory: Inventory) -> Iterator[str]:
         manifest, declared = resolver.manifest, resolver.manifest.declarations
         names = list(declared if resolver is first else resolver.dotenv.layouts[-1].table.variables)
         present = {name for name in declared if _has_value(inventory, resolver, name)}
-        present |= {name for name in names if declared[name].compose and present >= {*resolver.inputs_of([name])}}
+        present |= {name for name in names if declared[name].compose and present >= {*resolver.list_inputs([name])}}
         missing = [name for name in names if name not in present and manifest.requires(declared[name])]
         missing = [name for name in missing if resolver.dotenv.explain_absence(name) is None]
         for group in manifest.broken_groups(present, names):

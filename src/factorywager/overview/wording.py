@@ -8,17 +8,17 @@ from typing import Final
 
 from ..health.attention import AttentionReason
 from ..model.plurals import format_count
-from ..project.location import here, may_have_project
+from ..project.location import get_current_directory, may_have_project
 from .overview import UNUSED_NOT_CHECKED, Overview
 
-_MOST_NAMED: Final = 3  # services or variables in a note
-_MANY: Final = 10  # entries; fewer are soon made anew
-_OLD: Final = timedelta(days=30)  # since the last backup
+_MAX_LISTED: Final = 3  # services or variables in a note
+_BACKUP_REMINDER_ENTRIES: Final = 10  # entries; fewer are soon made anew
+_BACKUP_REMINDER_AGE: Final = timedelta(days=30)  # since the last backup
 
 LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.REFUSED: "blocked"}  # JSON has `value`
 
 
-def answer(overview: Overview) -> str:
+def format_summary(overview: Overview) -> str:
     """The result in one line: ``shop: 5 secrets, no problems found.``"""
     where = f"{overview.store} store" + (f" and {overview.project}" if overview.origins else "")
     if not overview.is_everywhere:
@@ -26,12 +26,12 @@ def answer(overview: Overview) -> str:
         where = overview.project if is_project else " and ".join(overview.services)
         where += f" (store: {overview.store})" if overview.option else ""
     gaps = ", but the scan was incomplete" if overview.report is not None and overview.report.has_gaps else ""
-    return f"{where}: {counted(len(overview.entries))}, {describe_outcome(overview)}{gaps}."
+    return f"{where}: {format_secret_count(len(overview.entries))}, {describe_outcome(overview)}{gaps}."
 
 
 def describe_outcome(overview: Overview) -> str:
     """``no problems found``, or ``2 need attention, 1 missing``."""
-    needy = len({each.ref for each in overview.needy})
+    needy = len({each.ref for each in overview.needing_attention})
     problems = {
         f"{needy} {'needs' if needy == 1 else 'need'} attention": needy,
         f"{len(overview.missing)} missing": overview.missing,
@@ -41,22 +41,22 @@ def describe_outcome(overview: Overview) -> str:
     return ", ".join(text for text, found in problems.items() if found) or "no problems found"
 
 
-def notes(overview: Overview, *, verbose: bool = False) -> list[str]:
+def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
     """The lines after the result.  Optional checks that did not run share one line, unless ``verbose``."""
     if verbose:
-        lines = [*_free(overview), *_elsewhere(overview), *unknown(overview)]
+        lines = [*_describe_no_policy(overview), *_describe_other_services(overview), *list_unchecked(overview)]
     else:
         failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
         lines = [*_list_unscanned(overview), *overview.failures, *failed, *_summarize_unchecked(overview)]
     if overview.is_everywhere:
         lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
-    return [*describe_missing(overview), *_unsaved(overview), *lines]
+    return [*describe_missing(overview), *_describe_backup_state(overview), *lines]
 
 
 def describe_missing(overview: Overview) -> list[str]:
     """A note on the required variables that have no value."""
-    more = len(overview.missing) - _MOST_NAMED
-    names = ", ".join(overview.missing[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+    more = len(overview.missing) - _MAX_LISTED
+    names = ", ".join(overview.missing[:_MAX_LISTED]) + (f" and {more} more" if more > 0 else "")
     return [f"Missing: {names}. Run `fw setup{overview.option}` to enter the values."] if names else []
 
 
@@ -76,7 +76,7 @@ def _list_unscanned(overview: Overview) -> list[str]:
     return [] if report is None else [f"{each.path} was not scanned: {each.why}" for each in report.unsearched]
 
 
-def unknown(overview: Overview) -> list[str]:
+def list_unchecked(overview: Overview) -> list[str]:
     """What could not be found out, and why."""
     unsearched = _list_unscanned(overview)
     if not overview.is_searched:
@@ -84,35 +84,37 @@ def unknown(overview: Overview) -> list[str]:
     return [*unsearched, *overview.failures, *overview.unknown]
 
 
-def counted(entries: int) -> str:
+def format_secret_count(entries: int) -> str:
     """``1 secret``, ``2 secrets``."""
     return f"{entries:,} {'secret' if entries == 1 else 'secrets'}"
 
 
-def _free(overview: Overview) -> list[str]:
+def _describe_no_policy(overview: Overview) -> list[str]:
     """A note on the entries that never become due."""
-    entries = sum(each.why is AttentionReason.FREE for each in overview.found)
+    entries = sum(each.why is AttentionReason.FREE for each in overview.findings)
     if not entries:
         return []
     how = f"run `fw set NAME --expires 90d{overview.option}` to set one"
-    if may_have_project(here()):
+    if may_have_project(get_current_directory()):
         how = "set rotate_after under [defaults] in factorywager.toml"
-    return [f"no expiry or rotation date for {counted(entries)}: {how}"]
+    return [f"no expiry or rotation date for {format_secret_count(entries)}: {how}"]
 
 
-def _elsewhere(overview: Overview) -> list[str]:
+def _describe_other_services(overview: Overview) -> list[str]:
     """A note on the entries of other services; none for a server's, which may be very many."""
     entries = Counter(overview.elsewhere)
     if overview.is_everywhere or not entries:
         return []
-    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MOST_NAMED))
-    more = len(entries) - _MOST_NAMED
+    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MAX_LISTED))
+    more = len(entries) - _MAX_LISTED
     also = f" and {more} more" if more > 0 else ""
     everything = f"`fw status --all{overview.option}`"
-    return [f"{counted(entries.total())} in other services: {named}{also}; run {everything} to include them"]
+    return [
+        f"{format_secret_count(entries.total())} in other services: {named}{also}; run {everything} to include them"
+    ]
 
 
-def _unsaved(overview: Overview) -> list[str]:
+def _describe_backup_state(overview: Overview) -> list[str]:
     """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
     if overview.spared is not None:
         return [
@@ -120,9 +122,12 @@ def _unsaved(overview: Overview) -> list[str]:
             f"or delete it."
         ]
     saved = overview.saved
-    if saved is not None and saved > overview.now - _OLD:
+    if saved is not None and saved > overview.now - _BACKUP_REMINDER_AGE:
         return []
-    if overview.listed < _MANY or not overview.unsaved:
+    if overview.listed < _BACKUP_REMINDER_ENTRIES or not overview.unsaved:
         return []
     why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
-    return [f"{counted(overview.unsaved)} {why}. Run `fw vault backup FILE{overview.option}` to create a backup."]
+    return [
+        f"{format_secret_count(overview.unsaved)} {why}. Run `fw vault backup FILE{overview.option}` to "
+        "create a backup."
+    ]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ..errors import TooLongError
 from ..model import Secret
 from ..model.filters import check_length
-from .manifest.composing import composed, inputs, sort_by_inputs
+from .manifest.composing import compose_value, list_inputs, sort_by_inputs
 from .outcome import ValueOutcome, ValueStatus
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .sources.source import SourceAttempt
 
 
-class Composition:
+class Composer:
     """Builds composed values from the outcomes of their inputs.
 
     Args:
@@ -29,34 +29,34 @@ class Composition:
         checked: Callable[[Declaration, Secret, str, Sequence[SourceAttempt]], ValueOutcome],
         missing: Callable[[Declaration, Sequence[SourceAttempt], str], ValueOutcome],
     ) -> None:
-        self._checked = checked
-        self._missing = missing
+        self._validate = checked
+        self._report_missing = missing
 
     def complete(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
         """Compose each value after its inputs.  Manifest validation has already rejected cycles."""
         texts = {
             name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
         }
-        needs = {name: set(inputs(text)) for name, text in texts.items()}
+        needs = {name: set(list_inputs(text)) for name, text in texts.items()}
         size = 0  # total length: it can double with each value that uses the previous one twice
         for name in sort_by_inputs(needs):
             try:
                 check_length(size)  # once the limit is exceeded, the rest are not built
-                outcome = self._composed(needed[name], needs[name], outcomes)
+                outcome = self._compose(needed[name], needs[name], outcomes)
                 size += 0 if outcome.value is None else len(outcome.value)
                 check_length(size)
             except TooLongError as error:
                 outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
             outcomes[name] = outcome
 
-    def _composed(
+    def _compose(
         self, declaration: Declaration, names: Iterable[str], outcomes: Mapping[str, ValueOutcome]
     ) -> ValueOutcome:
         values = {}
         for name in sorted(names):
             inner = outcomes[name]
             if inner.value is None:
-                return self._without(declaration, inner)
+                return self._explain_missing_input(declaration, inner)
             with inner.value.bytes as view:
                 text = bytes(view)
             try:
@@ -64,9 +64,9 @@ class Composition:
             except UnicodeDecodeError:
                 problem = f"it depends on {name}, which is not valid UTF-8"
                 return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
-        return self._checked(declaration, Secret(composed(declaration.compose, values)), "compose", ())
+        return self._validate(declaration, Secret(compose_value(declaration.compose, values)), "compose", ())
 
-    def _without(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
+    def _explain_missing_input(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
         """Return the outcome of a composed value that has an input without a value."""
         match inner.status:
             case ValueStatus.FAILED:
@@ -79,13 +79,13 @@ class Composition:
                     declaration, ValueStatus.INVALID, None, None, (), f"it depends on {inner.name}, which is invalid"
                 )
             case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
-                how = _HOW[inner.status]
+                how = _PENDING_ACTIONS[inner.status]
                 problem = f"it depends on {inner.name}, which would be {how}"
                 return ValueOutcome(declaration, inner.status, None, None, (), problem)
-        return self._missing(declaration, (), f"it depends on {inner.name}, which is missing")
+        return self._report_missing(declaration, (), f"it depends on {inner.name}, which is missing")
 
 
-_HOW = {
+_PENDING_ACTIONS = {
     ValueStatus.WOULD_GENERATE: "generated",
     ValueStatus.WOULD_ASK: "prompted for",
     ValueStatus.WOULD_LEASE: "leased for each run",

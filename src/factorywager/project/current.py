@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ..cli.session import Session
-    from ..leases.leases import Leases
+    from ..leases.leases import LeaseManager
     from ..model import Secret
     from .inventory import Inventory
     from .manifest.compiled import Declaration, Manifest
@@ -27,19 +27,19 @@ def project(session: Session) -> Project:
         NotFoundError: there is none.
         ArgumentValueError: its files are wrong.
     """
-    return session.once(_project)
+    return session.get_cached(_load_current_project)
 
 
-def _project(session: Session) -> Project:
-    return project_of(session, session.settings.profiles)
+def _load_current_project(session: Session) -> Project:
+    return load_project(session, session.settings.profiles)
 
 
-def project_of(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
+def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
     """Read a project with other profiles than the settings', or of a different directory."""
     from .. import __version__
-    from .project import load
+    from .project import load_project
 
-    found = load(directory, profiles, os.environ, __version__)
+    found = load_project(directory, profiles, os.environ, __version__)
     for warning in found.warnings:
         session.output.warning(warning)
     return found
@@ -51,9 +51,9 @@ def manifest(session: Session) -> Manifest | None:
     Raises:
         ArgumentValueError: the project's manifests are wrong.
     """
-    from .location import here, may_have_project
+    from .location import get_current_directory, may_have_project
 
-    if may_have_project(here()):  # a quick check
+    if may_have_project(get_current_directory()):  # a quick check
         with suppress(NotFoundError):
             return project(session).manifest
     return None
@@ -69,16 +69,16 @@ def team_manifest(session: Session) -> Manifest | None:
 
 def resolver(session: Session) -> Resolver:
     """The resolver of the project's values; it never prompts."""
-    return session.once(_resolver)
+    return session.get_cached(_create_current_resolver)
 
 
-def _resolver(session: Session) -> Resolver:
-    return resolver_of(session, project(session))
+def _create_current_resolver(session: Session) -> Resolver:
+    return create_resolver(session, project(session))
 
 
 def find_inventory(session: Session) -> Inventory | None:
     """The inventory of this directory's project, with all its profiles and members; ``None`` outside of one."""
-    return session.once(_take_inventory)
+    return session.get_cached(_take_inventory)
 
 
 def _take_inventory(session: Session) -> Inventory | None:
@@ -89,11 +89,11 @@ def _take_inventory(session: Session) -> Inventory | None:
     return session.run(take_inventory(resolver(session)))
 
 
-def resolver_of(
+def create_resolver(
     session: Session,
     project: Project,
     ask: Callable[[Declaration], Secret] | None = None,
-    leases: Leases | None = None,
+    leases: LeaseManager | None = None,
 ) -> Resolver:
     """A resolver of a project's values; the caller closes it."""
     from .resolver import Resolver

@@ -7,29 +7,29 @@ from collections.abc import Mapping
 from ..errors import FactoryWagerError
 from ..flow import Flow
 from ..model import Info
-from .manifest.policy import Due, due, has_policy
+from .manifest.policy import DueDate, compute_due_date, has_policy
 from .outcome import ValueOutcome
-from .sources.sources import Sources
+from .sources.sources import ProjectSources
 from .sources.store_source import StoreSource
 
 
-def dates(outcomes: Mapping[str, ValueOutcome], sources: Sources) -> Flow[dict[str, Due]]:
+def find_due_dates(outcomes: Mapping[str, ValueOutcome], sources: ProjectSources) -> Flow[dict[str, DueDate]]:
     """Return the due date of each existing value that has a policy.  Each service is listed once."""
-    found: dict[str, Due] = {}
+    found: dict[str, DueDate] = {}
     listed: dict[tuple[str, str], Mapping[str, Info]] = {}
     for name, outcome in outcomes.items():
         declaration = outcome.declaration
         if not outcome.is_present or not has_policy(declaration):
             continue
-        info = yield from info_of(outcome, sources, listed)
-        when = due(declaration, info and (info.modified or info.created), info and info.expires)
+        info = yield from find_entry_info(outcome, sources, listed)
+        when = compute_due_date(declaration, info and (info.modified or info.created), info and info.expires)
         if when is not None:
             found[name] = when
     return found
 
 
-def info_of(
-    outcome: ValueOutcome, sources: Sources, listed: dict[tuple[str, str], Mapping[str, Info]]
+def find_entry_info(
+    outcome: ValueOutcome, sources: ProjectSources, listed: dict[tuple[str, str], Mapping[str, Info]]
 ) -> Flow[Info | None]:
     """Return the metadata of the entry that holds the value; ``None`` if no store has any.
 
@@ -37,18 +37,18 @@ def info_of(
         listed: the services that were listed before; this adds to them.
     """
     declaration = outcome.declaration
-    keeper = sources.destination(declaration)
-    if keeper is not None and outcome.source == keeper.place(declaration):
-        for ref in keeper.refs(declaration):
-            if (keeper.name, ref.service) not in listed:
-                listed[keeper.name, ref.service] = yield from _listed(keeper, ref.service)
-            info = listed[keeper.name, ref.service].get(ref.name)
+    destination = sources.destination(declaration)
+    if destination is not None and outcome.source == destination.place(declaration):
+        for ref in destination.list_refs(declaration):
+            if (destination.name, ref.service) not in listed:
+                listed[destination.name, ref.service] = yield from _list_entries(destination, ref.service)
+            info = listed[destination.name, ref.service].get(ref.name)
             if info is not None:
                 return info
     return None
 
 
-def _listed(source: StoreSource, service: str) -> Flow[Mapping[str, Info]]:
+def _list_entries(source: StoreSource, service: str) -> Flow[Mapping[str, Info]]:
     """The entries of a service by name; none if the store lists nothing."""
     try:
         return {each.name: each for each in (yield from source.operations.list(service))}

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError, FactoryWagerError, PlatformError, UnavailableError
 from ..formats import registry, sops
-from ..formats.found import Found
-from ..formats.names import concealed
-from ..formats.recognition import recognized
+from ..formats.found import FoundValue
+from ..formats.names import redact_keys
+from ..formats.recognition import detect_format
 from ..model.shell import quote_argument
 from ..transports.user_programs import is_installed, run_user_program
 
@@ -25,7 +25,7 @@ _MODIFIED: Final = (24, 25, 51, 52)  # the MAC or a value cannot be decrypted; t
 _NO_KEY: Final = 128
 
 
-class Decrypted(NamedTuple):
+class DecryptedFile(NamedTuple):
     """A decrypted file.
 
     Attributes:
@@ -37,7 +37,7 @@ class Decrypted(NamedTuple):
     is_flat: bool
 
 
-def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool = False) -> Flow[Decrypted]:
+def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool = False) -> Flow[DecryptedFile]:
     """Decrypt a file that `sops.detect_type` recognizes.
 
     Raises:
@@ -59,23 +59,23 @@ def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool 
         # sops has had --decrypt much longer than the command, which is needed only for standard input
         words = ["--input-type", kind, "--output-type", output]
         argv = ["sops", "--decrypt", *words, source.path] if source.path else ["sops", "decrypt", *words]
-        given = b"" if source.path else source.raw
-        done = yield from run_user_program(argv, timeout, at_terminal=at_terminal, given=given)
-        if done.status == _CANNOT_DUMP and output != kind:
+        stdin = b"" if source.path else source.raw
+        result = yield from run_user_program(argv, timeout, at_terminal=at_terminal, given=stdin)
+        if result.status == _CANNOT_DUMP and output != kind:
             return None
-        if done.status:
-            raise _explain_failure(done.status, title, kind)
-        return done.output
+        if result.status:
+            raise _explain_failure(result.status, title, kind)
+        return result.output
 
     if sops.is_whole_file(source.raw, title):
         plain, name = (yield from decrypt("binary")) or b"", sops.strip_marker(title)
-        form = recognized(plain, name)
-        founds, is_flat = form.read(plain, title, os.environ), form.name in ("dotenv", "shell")
+        form = detect_format(plain, name)
+        values, is_flat = form.read(plain, title, os.environ), form.name in ("dotenv", "shell")
     elif (variables := (yield from _read_variables(source.raw, title, kind, decrypt))) is not None:
-        founds, is_flat = concealed([Found(name, value) for name, value in variables.items()]), True
+        values, is_flat = redact_keys([FoundValue(name, value) for name, value in variables.items()]), True
     else:
-        founds, is_flat = registry.by_name(kind).read((yield from decrypt(kind)) or b"", title, {}), False
-    return Decrypted(source._replace(format=registry.by_name(kind), found=_detach(founds)), is_flat)
+        values, is_flat = registry.by_name(kind).read((yield from decrypt(kind)) or b"", title, {}), False
+    return DecryptedFile(source._replace(format=registry.by_name(kind), found=_drop_positions(values)), is_flat)
 
 
 def _read_variables(
@@ -99,9 +99,9 @@ def _read_variables(
     return variables
 
 
-def _detach(founds: Sequence[Found]) -> list[Found]:
+def _drop_positions(values: Sequence[FoundValue]) -> list[FoundValue]:
     """The values without their places in the plaintext, which is in no file.  All count as secrets."""
-    return [found._replace(line=None, places=(), other_places=(), others=(), secret=True) for found in founds]
+    return [found._replace(line=None, places=(), other_places=(), others=(), secret=True) for found in values]
 
 
 def _explain_failure(status: int, title: str, kind: str) -> FactoryWagerError:

@@ -9,7 +9,7 @@ from .manifest.compiled import Manifest
 from .outcome import ValueOutcome
 
 
-def visible(
+def list_deliverable(
     manifest: Manifest,
     level: str,
     scope: str | None = None,
@@ -36,7 +36,7 @@ def visible(
     admitted: Collection[str] = declared
     if scope is not None:
         if scope not in manifest.scopes:
-            raise ArgumentValueError(f"unknown scope {scope!r}", hint=_choices(scope, manifest.scopes))
+            raise ArgumentValueError(f"unknown scope {scope!r}", hint=_suggest_choices(scope, manifest.scopes))
         admitted = set(manifest.scopes[scope])
     return [
         name
@@ -45,7 +45,7 @@ def visible(
     ]
 
 
-def deliverable(
+def select_deliverable(
     manifest: Manifest,
     outcomes: Mapping[str, ValueOutcome],
     level: str,
@@ -53,22 +53,22 @@ def deliverable(
     only: Iterable[str] = (),
     except_: Iterable[str] = (),
 ) -> dict[str, ValueOutcome]:
-    """The outcomes with a value that may be delivered; see `visible`.
+    """The outcomes with a value that may be delivered; see `list_deliverable`.
 
     .. versionadded:: 1.4
     """
     return {
         name: outcome
-        for name in visible(manifest, level, scope, only, except_)
+        for name in list_deliverable(manifest, level, scope, only, except_)
         if (outcome := outcomes.get(name)) is not None and outcome.value is not None
     }
 
 
-def withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
+def list_withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
     """The variables that a command must not see, even if this process has them: all declared ones but these.
 
     Args:
-        names: the result of `visible`.
+        names: the result of `list_deliverable`.
 
     .. versionadded:: 1.4
     """
@@ -93,13 +93,13 @@ def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
     for name in names:
         if name not in manifest.declarations:
             raise ArgumentValueError(
-                f"{name} is not declared in the manifest", hint=_choices(name, manifest.declarations)
+                f"{name} is not declared in the manifest", hint=_suggest_choices(name, manifest.declarations)
             )
 
 
-def _choices(name: str, known: Iterable[str]) -> str:
+def _suggest_choices(name: str, known: Iterable[str]) -> str:
     every = list(known)
-    from .manifest.problem import nearest
+    from .manifest.problem import suggest_similar
 
-    near = nearest(name, every)
+    near = suggest_similar(name, every)
     return near or (f"choose from: {', '.join(every)}" if every else "the manifest does not declare any")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..model.fields import InvalidError
+from ..model.fields import InvalidValueError
 from ..model.storable import require_storable
 from .manifest import delivered
 from .naming import find_declared_variable, find_project, list_declarations
@@ -15,29 +15,29 @@ if TYPE_CHECKING:
     from .manifest.compiled import Declaration
 
 
-def problem_of(declaration: Declaration, value: Secret) -> str | None:
+def find_value_problem(declaration: Declaration, value: Secret) -> str | None:
     """Return why a value is invalid, as a clause that reveals no part of it; ``None`` if it is valid."""
     try:
         with value.bytes as view:
             raw = bytes(view)
-        delivered.checked(declaration, delivered.extracted(declaration, raw))
-    except InvalidError as error:
+        delivered.validate_value(declaration, delivered.extract_value(declaration, raw))
+    except InvalidValueError as error:
         return str(error)
     require_storable(value)
     return None
 
 
-def warn_of_rules(session: Session, ref: Ref, value: Secret) -> None:
+def warn_if_invalid(session: Session, ref: Ref, value: Secret) -> None:
     """Warn about each variable for which `run` will reject this value."""
     for declaration in list_declarations(session, ref):
-        if (problem := problem_of(declaration, value)) is not None:
+        if (problem := find_value_problem(declaration, value)) is not None:
             session.output.warning(
                 f"{declaration.variable} {problem}; `fw run` will fail until you fix the value or its rule in the "
                 f"manifest"
             )
 
 
-def warn_of_need(session: Session, ref: Ref) -> None:
+def warn_if_required(session: Session, ref: Ref) -> None:
     """Warn of each variable without which programs will not start once this entry is deleted."""
     project = find_project(session, ref.service)
     for declaration in list_declarations(session, ref):

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentTypeError, ArgumentValueError, NotFoundError
 from ..model.home import state_directory
-from ..model.ref import checked_name
+from ..model.ref import validate_name
 from ..model.stored_format import StoredFormat
-from .location import here, may_have_project
+from .location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
     from .manifest_file import ManifestChange
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 
 FORMAT: Final = StoredFormat("the record of a directory's service", 1)
 
-_LONGEST: Final = 4096  # bytes of one record
-_RECORD: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
+_MAX_BYTES: Final = 4096  # bytes of one record
+_RECORD_FILE: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
 
 
-def own_services(load: Callable[[], Project]) -> Sequence[str]:
+def list_current_services(load: Callable[[], Project]) -> Sequence[str]:
     """The services of the project that rules the current directory, the strongest first; none outside of one.
 
     Args:
@@ -37,17 +37,17 @@ def own_services(load: Callable[[], Project]) -> Sequence[str]:
     Raises:
         ArgumentValueError: the manifest is not valid.
     """
-    if declared := declared_services(here(), load):
+    if declared := list_declared_services(get_current_directory(), load):
         return declared
-    own = service_of(here())
+    own = find_folder_service(get_current_directory())
     return () if own is None else (own,)
 
 
-def declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]:
+def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]:
     """The services that a folder's manifest names, the strongest first; none without a manifest.
 
     Args:
-        load: as for `own_services`.
+        load: as for `list_current_services`.
     """
     if may_have_project(folder):
         with suppress(NotFoundError):
@@ -55,54 +55,56 @@ def declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]
     return ()
 
 
-def service_of(folder: str, *, above: bool = True) -> str | None:
+def find_folder_service(folder: str, *, above: bool = True) -> str | None:
     """The service of a folder; ``None`` if there is no record.
 
     Args:
         folder: absolute, free of symbolic links.
         above: whether the nearest folder above it in its repository counts too.
     """
-    if not (root := _root()) or not os.path.isdir(root):
+    if not (root := _find_records_root()) or not os.path.isdir(root):
         return None
     from ..transports.files.reading import read_owned
     from ..transports.repositories import list_search_path
 
     for each in list_search_path(folder) if above else [folder]:
-        raw = read_owned(_place(root, each), _LONGEST)
+        raw = read_owned(_locate_record(root, each), _MAX_BYTES)
         if raw is not None:
             with suppress(ArgumentTypeError, ArgumentValueError):
-                return checked_name(_recorded(raw))
+                return validate_name(_decode_record(raw))
     return None
 
 
-def record_of(folder: str, service: str) -> ManifestChange | None:
+def plan_service_record(folder: str, service: str) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
     from ..transports.files.reading import read_owned
     from .manifest_file import ManifestChange
 
-    if (root := _root()) is None or service_of(folder, above=False) == service:
+    if (root := _find_records_root()) is None or find_folder_service(folder, above=False) == service:
         return None
-    path = _place(root, folder)
-    return ManifestChange(path, read_owned(path, _LONGEST), 2 * _record(str(FORMAT.number), service), private=True)
+    path = _locate_record(root, folder)
+    return ManifestChange(
+        path, read_owned(path, _MAX_BYTES), 2 * _encode_record(str(FORMAT.number), service), private=True
+    )
 
 
-def damaged() -> list[str]:
+def list_damaged_records() -> list[str]:
     """The paths of records that cannot be read."""
     from ..transports.files.reading import read_owned
 
-    root = _root()
-    paths = [os.path.join(folder, _RECORD) for folder, _, names in os.walk(root or "") if _RECORD in names]
-    return [path for path in sorted(paths) if not _recorded(read_owned(path, _LONGEST) or b"")]
+    root = _find_records_root()
+    paths = [os.path.join(folder, _RECORD_FILE) for folder, _, names in os.walk(root or "") if _RECORD_FILE in names]
+    return [path for path in sorted(paths) if not _decode_record(read_owned(path, _MAX_BYTES) or b"")]
 
 
-def _record(number: str, service: str) -> bytes:
+def _encode_record(number: str, service: str) -> bytes:
     from zlib import crc32
 
     text = f"{number}\n{service}\n".encode()
     return text + b"%08x\n" % crc32(text)
 
 
-def _recorded(raw: bytes) -> str:
+def _decode_record(raw: bytes) -> str:
     """The service in a record; empty if both of its halves are damaged.
 
     Raises:
@@ -111,34 +113,34 @@ def _recorded(raw: bytes) -> str:
     lines = raw.decode("utf-8", "replace").split("\n")
     for at in (0, 3):
         number, service = (*lines[at : at + 2], "", "")[:2]
-        half = _record(number, service)
+        half = _encode_record(number, service)
         if half in raw:
-            FORMAT.checked(number)
+            FORMAT.check_version(number)
             return service
     return ""
 
 
-def recorded() -> Iterator[tuple[str, str]]:
+def list_folder_services() -> Iterator[tuple[str, str]]:
     """Every folder that has a record, and its service.
 
     .. versionadded:: 1.4
     """
-    root = _root()
+    root = _find_records_root()
     if root is None:
         return
     for directory, _, files in os.walk(root):
-        if _RECORD in files:
+        if _RECORD_FILE in files:
             first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
             folder = os.sep.join((f"{first}:" if os.name == "nt" else f"{os.sep}{first}", *others))
-            if (service := service_of(folder, above=False)) is not None:
+            if (service := find_folder_service(folder, above=False)) is not None:
                 yield folder, service
 
 
-def _root() -> str | None:
+def _find_records_root() -> str | None:
     state = state_directory()
     return state and f"{state}{os.sep}folders"
 
 
-def _place(root: str, folder: str) -> str:
+def _locate_record(root: str, folder: str) -> str:
     parts = [f"{name}+" for name in folder.replace(":", "").split(os.sep) if name]
-    return os.sep.join((root, *parts, _RECORD))
+    return os.sep.join((root, *parts, _RECORD_FILE))

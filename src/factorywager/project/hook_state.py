@@ -19,14 +19,14 @@ from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..transports.files.private import make_directory
 from ..transports.files.store_changes import changes_path
-from ..transports.files.writing import write_over
+from ..transports.files.writing import write_atomically
 from .record import read_key
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
 
-def hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
+def load_hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
     """This user's key; made at first use.
 
     Raises:
@@ -41,7 +41,7 @@ def hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
     return key
 
 
-def stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:
+def write_shell_stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:
     """Write a shell's stamp, and return its path: any file of the project that is newer has changed since.
 
     Args:
@@ -55,11 +55,11 @@ def stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:
     try:
         os.utime(path)  # writing it again would wait for the disk twice at every prompt
     except OSError:
-        write_over(path, b"", 0o600)
+        write_atomically(path, b"", 0o600)
     return path
 
 
-def changes(environment: Mapping[str, str] = os.environ) -> str:
+def ensure_changes_file(environment: Mapping[str, str] = os.environ) -> str:
     """The file that is touched whenever this user's programs change a store; made at first use.
 
     Raises:
@@ -71,13 +71,15 @@ def changes(environment: Mapping[str, str] = os.environ) -> str:
         raise UnavailableError("cannot store the shell hook's state: no home directory found")
     if not os.path.exists(path):
         make_directory(os.path.dirname(path))
-        write_over(path, b"", 0o600)
+        write_atomically(path, b"", 0o600)
     return path
 
 
-_SHOWN: Final = 16  # hexadecimal digits of a hash
-_NONCE: Final = 12  # bytes (RFC 8439, 2.8)
-_MOST: Final = 1 << 14  # characters of former values; a variable has at most 128 KiB (execve(2)), an environment 2 MiB
+_HASH_DIGITS: Final = 16  # hexadecimal digits of a hash
+_NONCE_BYTES: Final = 12  # bytes (RFC 8439, 2.8)
+_MAX_FORMER_LENGTH: Final = (
+    1 << 14
+)  # characters of former values; a variable has at most 128 KiB (execve(2)), an environment 2 MiB
 
 
 class HookState(NamedTuple):
@@ -100,21 +102,21 @@ class HookState(NamedTuple):
     def read(cls, text: str) -> HookState:
         """The state that a shell's variable holds; an empty one if the text is not a state."""
         try:
-            said: Any = read(urlsafe_b64decode(text.encode()).decode())
-            hashes = {str(k): str(v) for k, v in said["hashes"].items()}
-            return cls(str(said["root"]), str(said["digest"]), hashes, said.get("sealed"))
+            document: Any = read(urlsafe_b64decode(text.encode()).decode())
+            hashes = {str(k): str(v) for k, v in document["hashes"].items()}
+            return cls(str(document["root"]), str(document["digest"]), hashes, document.get("sealed"))
         except (ValueError, KeyError, TypeError, AttributeError):
             return cls()
 
-    def written(self) -> str:
+    def serialize(self) -> str:
         """The state as a shell's variable holds it."""
         from json import dumps
 
         return urlsafe_b64encode(dumps(dict(zip(self._fields, self, strict=True))).encode()).decode()
 
-    def still_set(self, environment: Mapping[str, str], key: bytes) -> list[str]:
+    def list_still_set(self, environment: Mapping[str, str], key: bytes) -> list[str]:
         """The variables that still hold the loaded values."""
-        return [name for name, each in self.hashes.items() if hashed(environment.get(name, ""), key) == each]
+        return [name for name, each in self.hashes.items() if hash_value(environment.get(name, ""), key) == each]
 
     def former(self, key: bytes) -> dict[str, str]:
         """The former values of the variables; none if they were encrypted with a different key."""
@@ -125,13 +127,15 @@ class HookState(NamedTuple):
         try:
             raw = urlsafe_b64decode(self.sealed.encode())
             values: dict[str, str] = read(
-                _cipher(key).decrypt(raw[:_NONCE], raw[_NONCE:], None).decode("utf-8", "surrogatepass")
+                _create_cipher(key)
+                .decrypt(raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], None)
+                .decode("utf-8", "surrogatepass")
             )
         except (ValueError, InvalidTag):
             return {}
         return values
 
-    def news(self, before: HookState) -> list[str]:
+    def describe_changes(self, before: HookState) -> list[str]:
         """The messages for the shell about changes; none for a value that is loaded again unchanged."""
         loaded = [name for name, each in self.hashes.items() if before.hashes.get(name) != each]
         gone = [name for name in before.hashes if name not in self.hashes]
@@ -139,23 +143,23 @@ class HookState(NamedTuple):
         return [f"factorywager: {what} {', '.join(names)}" for what, names in changes if names]
 
 
-def sealed(values: Mapping[str, str], key: bytes) -> str:
+def encrypt_former_values(values: Mapping[str, str], key: bytes) -> str:
     """The values, encrypted for `HookState.former`."""
     if not values:
         return ""
-    nonce = os.urandom(_NONCE)
-    return urlsafe_b64encode(nonce + _cipher(key).encrypt(nonce, _packed(values), None)).decode()
+    nonce = os.urandom(_NONCE_BYTES)
+    return urlsafe_b64encode(nonce + _create_cipher(key).encrypt(nonce, _serialize(values), None)).decode()
 
 
-def _packed(values: Mapping[str, str]) -> bytes:
+def _serialize(values: Mapping[str, str]) -> bytes:
     from json import dumps
 
     return dumps(dict(values), ensure_ascii=False).encode("utf-8", "surrogatepass")
 
 
-def too_long(values: Mapping[str, str]) -> list[str]:
+def list_oversized(values: Mapping[str, str]) -> list[str]:
     """Return the variables to drop, longest first, so that the others fit into a state."""
-    left = sum(map(len, values.values())) - _MOST
+    left = sum(map(len, values.values())) - _MAX_FORMER_LENGTH
     longest = []
     for name in sorted(values, key=lambda name: -len(values[name])):
         if left > 0:
@@ -164,12 +168,12 @@ def too_long(values: Mapping[str, str]) -> list[str]:
     return longest
 
 
-def _cipher(key: bytes) -> ChaCha20Poly1305:
+def _create_cipher(key: bytes) -> ChaCha20Poly1305:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
     return ChaCha20Poly1305(blake2b(b"former values", key=key, digest_size=32).digest())
 
 
-def hashed(value: str, key: bytes) -> str:
+def hash_value(value: str, key: bytes) -> str:
     """A keyed hash of a value, from which the value cannot be guessed without the key."""
-    return blake2b(value.encode("utf-8", "surrogateescape"), key=key, digest_size=16).hexdigest()[:_SHOWN]
+    return blake2b(value.encode("utf-8", "surrogateescape"), key=key, digest_size=16).hexdigest()[:_HASH_DIGITS]

@@ -14,9 +14,19 @@ from typing import TYPE_CHECKING, Final
 from ..model import Secret
 from ..model.settings import HOOK_STATE, Settings
 from ..model.wsl import share_with_windows
-from ..transports.files.reading import read_found
-from .outcome import ValueOutcome, ValueStatus, wipe
-from .record import DECLARED, EXTENDED, GIVEN, SETTING, Origin, describe_choice, find_key, read_record, write_record
+from ..transports.files.reading import read_regular_file
+from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from .record import (
+    DECLARED,
+    EXTENDED_VARIABLES,
+    GIVEN,
+    SETTING,
+    VariableOrigin,
+    describe_choice,
+    find_key,
+    read_record,
+    write_record,
+)
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -27,9 +37,9 @@ if TYPE_CHECKING:
 
 OUTER_RUN: Final = "an outer `fw run`"
 
-_OF_HOOK: Final[Origin] = (DECLARED, "", "", 1)  # it never loads a value that cannot be read again
-_PER_RUN: Final = frozenset({"prompt", "lease"})
-_LONGEST: Final = 1 << 24  # bytes of a value that is passed as a file
+_HOOK_ORIGIN: Final[VariableOrigin] = (DECLARED, "", "", 1)  # it never loads a value that cannot be read again
+_PER_RUN_KINDS: Final = frozenset({"prompt", "lease"})
+_MAX_FILE_BYTES: Final = 1 << 24  # bytes of a value that is passed as a file
 
 
 class _WindowsVariables(UserDict[str, str]):
@@ -42,7 +52,7 @@ class _WindowsVariables(UserDict[str, str]):
         return str(name).upper() in self.data
 
 
-class Inheritance:
+class InheritedEnvironment:
     """An environment, as one project sees it.
 
     Attributes:
@@ -58,8 +68,8 @@ class Inheritance:
         self._environment = environment
         self.own: MutableMapping[str, str] = (_WindowsVariables if os.name == "nt" else dict)(environment)
         self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
-        self.origins = dict.fromkeys(self.replaceable, _OF_HOOK)
-        self.reusable: dict[str, Origin] = {}
+        self.origins = dict.fromkeys(self.replaceable, _HOOK_ORIGIN)
+        self.reusable: dict[str, VariableOrigin] = {}
         settings = settings or Settings.current()
         current = "" if project is None else describe_choice(project.manifest, settings)
         for name, origin in read_record(self.own).items():
@@ -99,14 +109,14 @@ class Inheritance:
         listed: dict[tuple[str, str], Mapping[str, Info]] = {}
         for name, outcome in list(found.items()):
             if _may_reuse(quiet, outcome, origins[name]):
-                info = (yield from quiet.info(outcome, listed)) if outcome.is_protected else None
+                info = (yield from quiet.find_info(outcome, listed)) if outcome.is_protected else None
                 is_changed = info and info.modified and info.modified.timestamp() * 1000 > origins[name][3] + 1
                 if not is_changed and (earlier := read_inherited(outcome.declaration, self._environment)):
-                    wipe({name: outcome})
+                    wipe_outcomes({name: outcome})
                     problem = None if outcome.is_protected or outcome.error is None else outcome.problem
                     found[name] = earlier._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
             elif outcome.status is ValueStatus.DEFAULTED:
-                wipe({name: found.pop(name)})  # a prompt may come first
+                wipe_outcomes({name: found.pop(name)})  # a prompt may come first
         return {name: each for name, each in found.items() if each.value is not None}
 
     def _undo_hook(self, project: Project | None) -> set[str]:
@@ -117,8 +127,12 @@ class Inheritance:
         if key is None:
             return set()
         former = state.former(key)
-        loaded = {name.upper() if os.name == "nt" else name: name for name in state.still_set(self._environment, key)}
-        changed = {name for name in loaded if name not in EXTENDED and former.get(loaded[name]) != self.own.get(name)}
+        loaded = {
+            name.upper() if os.name == "nt" else name: name for name in state.list_still_set(self._environment, key)
+        }
+        changed = {
+            name for name in loaded if name not in EXTENDED_VARIABLES and former.get(loaded[name]) != self.own.get(name)
+        }
         for name in changed:
             self.own.pop(name, None)
             if loaded[name] in former and (project is None or project.root != state.root):  # in it, the hook's wins
@@ -137,14 +151,14 @@ def record_values(
 
     Args:
         resolver: of their project, if they have one.
-        settings, modes: those of the variables that are settings; see `Delivery.modes`.
-        when: see `Origin`.
+        settings, modes: those of the variables that are settings; see `DotenvDelivery.modes`.
+        when: see `VariableOrigin`.
     """
-    before = Inheritance(os.environ) if resolver is None else resolver.inheritance
+    before = InheritedEnvironment(os.environ) if resolver is None else resolver.inheritance
     service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
     origins = {name: each for name, each in before.origins.items() if name in os.environ}
     for name, value in values.items():
-        if before.own.get(name) != value and name not in EXTENDED:
+        if before.own.get(name) != value and name not in EXTENDED_VARIABLES:
             origins[name] = (SETTING if name in settings else DECLARED if service else GIVEN, service, choice, when)
     variables = {
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
@@ -159,7 +173,7 @@ def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> 
     text = environment.get(_name_variable(declaration))
     if text is None or (declaration.file is not None and not os.path.exists(text)):
         return None
-    value = os.fsencode(text) if declaration.file is None else read_found(text, _LONGEST)
+    value = os.fsencode(text) if declaration.file is None else read_regular_file(text, _MAX_FILE_BYTES)
     return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
 
 
@@ -174,7 +188,7 @@ def _is_related(project: Project, name: str, service: str) -> bool:
     return service == manifest.service or (name in manifest.declarations and service in manifest.services_of(name))
 
 
-def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: Origin) -> bool:
+def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin) -> bool:
     """Whether a delivered value is the only way to this one, short of asking the user again."""
     manifest, (kind, service, _, _) = resolver.manifest, origin
     if outcome.error is not None and outcome.is_protected:
@@ -182,10 +196,10 @@ def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: Origin) -> boo
         return service == manifest.service or (bool(service) and not is_own_entry)
     kinds = [manifest.sources[link.source]["kind"] for link in outcome.declaration.chain]
     if outcome.name not in resolver.dotenv.by_name and not (
-        "env" in kinds and _PER_RUN.isdisjoint(kinds[: kinds.index("env")])
+        "env" in kinds and _PER_RUN_KINDS.isdisjoint(kinds[: kinds.index("env")])
     ):
         return False  # the manifest does not take it from the environment
     if outcome.status in (ValueStatus.RESOLVED, ValueStatus.INVALID):
         return False
     is_unreadable = outcome.status in (ValueStatus.FAILED, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE)
-    return is_unreadable or kind == GIVEN or not _PER_RUN.isdisjoint(kinds)
+    return is_unreadable or kind == GIVEN or not _PER_RUN_KINDS.isdisjoint(kinds)

@@ -15,8 +15,8 @@ from ..model import Info, Ref, Secret
 from ..model.settings import FORWARDED, Settings
 from .dotenv.lines import name_shadowed_entry
 from .dotenv.values import is_sample
-from .manifest.compiled import KEEP_NOTHING, Declaration
-from .outcome import wipe
+from .manifest.compiled import READ_ONLY_KINDS, Declaration
+from .outcome import wipe_outcomes
 from .sources.source import Source
 from .sources.store_source import StoreSource
 
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
     from ..operations import Operations
     from .resolver import Resolver
 
-Kind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
+PlaceKind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
 
-_ASKED_BY_RUN: Final = ("command", "prompt", "lease")
+_RUN_ONLY_KINDS: Final = ("command", "prompt", "lease")
 
 
-class Place(NamedTuple):
+class ValueLocation(NamedTuple):
     """A place that holds a value of a variable, or that could not be checked.
 
     Attributes:
@@ -46,7 +46,7 @@ class Place(NamedTuple):
     """
 
     declaration: Declaration
-    kind: Kind
+    kind: PlaceKind
     description: str
     resolver: Resolver
     source: Source | None = None
@@ -73,20 +73,20 @@ class Inventory:
 
     def __init__(self, resolver: Resolver) -> None:
         self.resolvers = [resolver]
-        self.places: list[Place] = []
-        self._by_variable: dict[str, dict[object, Place]] = {}
+        self.places: list[ValueLocation] = []
+        self._by_variable: dict[str, dict[object, ValueLocation]] = {}
         self._listed: dict[tuple[object, str], dict[str, Info] | None] = {}
 
     @property
-    def failures(self) -> list[Place]:
+    def failures(self) -> list[ValueLocation]:
         """The places that could not be checked.  Unselected ones may belong to a profile this user cannot read."""
         return [place for place in self.places if place.error is not None]
 
-    def list_places(self, variable: str) -> list[Place]:
+    def list_places(self, variable: str) -> list[ValueLocation]:
         """Return a variable's places in all folders and profiles."""
         return list(self._by_variable.get(variable, {}).values())
 
-    def read_value(self, place: Place) -> Flow[Secret | None]:
+    def read_value(self, place: ValueLocation) -> Flow[Secret | None]:
         """Read a place's value as it is stored; ``None`` if it is gone, or is a prompt or a lease. A command is run.
 
         Raises:
@@ -120,23 +120,25 @@ class Inventory:
         try:
             self.resolvers += first.open_members()
         except FactoryWagerError as error:
-            self._add([Place(Declaration("*", {}), "manifest", "a member of the monorepo", first, error=error)])
+            self._add([ValueLocation(Declaration("*", {}), "manifest", "a member of the monorepo", first, error=error)])
         for resolver in list(self.resolvers):
             for profile in resolver.project.profiles:
                 try:
                     if profile not in resolver.manifest.profiles:
                         self.resolvers.append(resolver.open_other(resolver.project.directory, profile))
                 except FactoryWagerError as error:
-                    self._add([Place(Declaration("*", {}), "manifest", f"the profile {profile}", first, error=error)])
+                    self._add(
+                        [ValueLocation(Declaration("*", {}), "manifest", f"the profile {profile}", first, error=error)]
+                    )
 
-    def _add(self, places: Sequence[Place]) -> None:
+    def _add(self, places: Sequence[ValueLocation]) -> None:
         for place in places:
             known = self._by_variable.setdefault(place.variable, {})
             key = place.description if place.operations is None else (place.operations.name, place.ref)
             if known.setdefault(key, place) is place:
                 self.places.append(place)
 
-    def _survey(self, resolver: Resolver, names: Collection[str] | None) -> Flow[None]:
+    def _add_places_of(self, resolver: Resolver, names: Collection[str] | None) -> Flow[None]:
         """Add the places of one folder and profile."""
         is_selected, deadline = resolver is self.resolvers[0], Deadline(resolver.operations.timeout)
         wanted = [
@@ -144,12 +146,12 @@ class Inventory:
             for name, each in resolver.manifest.declarations.items()
             if each.compose is None and (names is None or name in names)
         ]
-        found = {each.variable: list(_find_callers(resolver, each)) for each in wanted}
+        found = {each.variable: list(_find_caller_value(resolver, each)) for each in wanted}
         asked = [resolver.dotenv.skip_stale(each) for each in wanted]
         if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED:
             asked = yield from _find_forwarded(resolver, asked, found)
             asked = asked if is_selected else []  # the rest stays on the forwarding machine
-        by_source: dict[tuple[str, str], list[Place]] = {}
+        by_source: dict[tuple[str, str], list[ValueLocation]] = {}
         sources = resolver.open_sources()
         for name in dict.fromkeys(link.source for each in asked for link in each.chain):
             users = [each for each in asked if any(link.source == name for link in each.chain)]
@@ -166,31 +168,31 @@ class Inventory:
 
     def _ask_source(
         self, resolver: Resolver, source: Source, wanted: Sequence[Declaration], deadline: Deadline
-    ) -> Flow[list[Place]]:
+    ) -> Flow[list[ValueLocation]]:
         """Return the places that one source has for these declarations."""
         named = resolver.manifest.sources[source.name]["kind"]
-        kind = cast("Kind", named if named in KEEP_NOTHING else "store")
+        kind = cast("PlaceKind", named if named in READ_ONLY_KINDS else "store")
 
-        def describe(each: Declaration, error: FactoryWagerError | None = None) -> Place:
-            place = Place(each, kind, source.place(each), resolver, source)
+        def describe(each: Declaration, error: FactoryWagerError | None = None) -> ValueLocation:
+            place = ValueLocation(each, kind, source.place(each), resolver, source)
             return place._replace(is_protected=True) if error and error.is_protected else place._replace(error=error)
 
-        if kind in _ASKED_BY_RUN:
+        if kind in _RUN_ONLY_KINDS:
             return [describe(each) for each in wanted]
-        places: list[Place] = []
+        places: list[ValueLocation] = []
         try:
             rest = wanted
             if isinstance(source, StoreSource):
-                rest = [each for each in wanted if each.kept_as is not None]
-                own = [each for each in wanted if each.kept_as is None]
+                rest = [each for each in wanted if each.foreign_entry is not None]
+                own = [each for each in wanted if each.foreign_entry is None]
                 places = yield from self._find_entries(resolver, source, own, deadline)
             if rest:
                 answer = yield from source.read(rest, deadline)
                 for value in answer.values.values():
                     value.wipe()
-                there = answer.values.keys() | answer.failures.keys()
+                present = answer.values.keys() | answer.failures.keys()
                 places += [
-                    describe(each, answer.failures.get(each.variable)) for each in rest if each.variable in there
+                    describe(each, answer.failures.get(each.variable)) for each in rest if each.variable in present
                 ]
         except CanceledError:
             raise
@@ -200,9 +202,9 @@ class Inventory:
 
     def _find_entries(
         self, resolver: Resolver, source: StoreSource, wanted: Sequence[Declaration], deadline: Deadline
-    ) -> Flow[list[Place]]:
+    ) -> Flow[list[ValueLocation]]:
         """Return the entries of a store that hold these variables, in the order in which `run` looks for them."""
-        candidates = [(each, ref) for each in wanted for ref in source.refs(each)]
+        candidates = [(each, ref) for each in wanted for ref in source.list_refs(each)]
         if resolver.manifest.dotenvs:
             shadowed = ((each, ref) for each in wanted for ref in source.list_usual_refs(each))
             candidates += [(each, Ref(ref.service, name_shadowed_entry(ref.name))) for each, ref in shadowed]
@@ -224,7 +226,7 @@ class Inventory:
         for each, ref in candidates:
             if ref in found:
                 info, is_protected, error = found[ref]
-                place = Place(each, "store", f"{source.name} ({operations.name}: {ref})", resolver, source)
+                place = ValueLocation(each, "store", f"{source.name} ({operations.name}: {ref})", resolver, source)
                 places.append(
                     place._replace(
                         operations=source.operations, ref=ref, info=info, is_protected=is_protected, error=error
@@ -268,47 +270,47 @@ def take_inventory(
         if everywhere:
             inventory._open_others()
         for each in inventory.resolvers:
-            yield from inventory._survey(each, names)
+            yield from inventory._add_places_of(each, names)
     except BaseException:
         inventory.close()
         raise
     return inventory
 
 
-def _find_callers(resolver: Resolver, declaration: Declaration) -> Iterator[Place]:
+def _find_caller_value(resolver: Resolver, declaration: Declaration) -> Iterator[ValueLocation]:
     """Yield the caller's variable if it wins over every source, as it did over the imported file."""
-    if resolver.dotenv.read_caller(declaration.variable) is not None:
-        yield Place(declaration, "env", f"env (${declaration.variable})", resolver)
+    if resolver.dotenv.read_caller_value(declaration.variable) is not None:
+        yield ValueLocation(declaration, "env", f"env (${declaration.variable})", resolver)
 
 
 def _find_forwarded(
-    resolver: Resolver, wanted: Sequence[Declaration], found: dict[str, list[Place]]
+    resolver: Resolver, wanted: Sequence[Declaration], found: dict[str, list[ValueLocation]]
 ) -> Flow[list[Declaration]]:
     """Add the forwarded values to ``found``, and return the declarations that this machine's sources may have."""
     outcomes, rest = yield from resolver.read_forwarded(wanted, Deadline(resolver.operations.timeout))
-    wipe(outcomes)
+    wipe_outcomes(outcomes)
     for name, outcome in outcomes.items():
-        found[name].append(Place(outcome.declaration, "forwarded", str(outcome.source), resolver))
+        found[name].append(ValueLocation(outcome.declaration, "forwarded", str(outcome.source), resolver))
     return rest
 
 
-def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[Place]:
+def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[ValueLocation]:
     """Yield the dotenv files that have a value of their own for a variable."""
     name = declaration.variable
     if (layout := resolver.dotenv.by_name.get(name)) is not None:
-        home = layout.find_home(name)
-        for file in filter(None, (home, *layout.find_rivals(name, home))):
+        home = layout.find_primary_file(name)
+        for file in filter(None, (home, *layout.find_other_files(name, home))):
             if not file.lines[name].is_moved and not is_sample(layout, file.lines[name]):
-                yield Place(declaration, "dotenv", file.path, resolver)
+                yield ValueLocation(declaration, "dotenv", file.path, resolver)
 
 
-def _choose_used(resolver: Resolver, places: Sequence[Place]) -> Flow[Place | None]:
+def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[ValueLocation | None]:
     """Return the place that `run` takes a value from, among those of one variable in one folder and profile."""
     if not places:
         return None
     declaration = places[0].declaration
     layout = resolver.dotenv.by_name.get(declaration.variable)
-    home = None if layout is None else layout.find_home(declaration.variable)
+    home = None if layout is None else layout.find_primary_file(declaration.variable)
     line = next((each for each in places if home is not None and each.description == home.path), None)
     optional = {link.source for link in declaration.chain if link.goes_on}
     usable = [
@@ -317,10 +319,10 @@ def _choose_used(resolver: Resolver, places: Sequence[Place]) -> Flow[Place | No
         if each.kind != "dotenv" and not (each.ref and _is_shadowed(each.ref.name))
         if not (each.error and each.source and each.source.name in optional)
     ]
-    is_decided = resolver.dotenv.find_decider(declaration.variable) or resolver.dotenv.find_disabled(
+    is_decided = resolver.dotenv.find_overriding_file(declaration.variable) or resolver.dotenv.find_disabled(
         declaration.variable
     )
-    if not usable or (is_decided and resolver.dotenv.read_caller(declaration.variable) is None):
+    if not usable or (is_decided and resolver.dotenv.read_caller_value(declaration.variable) is None):
         return line
     own = usable[0]
     team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)

@@ -18,9 +18,9 @@ from ..model import Ref
 from ..model.home import records_home
 from ..transports.files.private import create_private, discard, make_directory
 
-Changed: TypeAlias = Literal["neither", "own", "team", "unknown"]
+ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
 
-_WRITTEN: Final = ".written"  # ends the name of a record whose own entry has been written since
+_WRITTEN_SUFFIX: Final = ".written"  # ends the name of a record whose own entry has been written since
 
 
 def is_recorded(store: str, own: Ref) -> bool:
@@ -30,7 +30,7 @@ def is_recorded(store: str, own: Ref) -> bool:
 
 def record_copy(store: str, own: Ref, modified: datetime, team_modified: datetime) -> None:
     """Record that an entry and the team's have the same value."""
-    if find_changed(store, own, modified, team_modified) != "neither":
+    if find_changed_side(store, own, modified, team_modified) != "neither":
         _write_record(store, own, modified.timestamp(), team_modified.timestamp())
 
 
@@ -45,23 +45,23 @@ def mark_written(store: str, entries: Iterable[Ref]) -> None:
     """Note that entries have changed.  A keyring's dates may not show that: they are whole seconds."""
     for own in entries:
         if (record := _read_record(_locate_record(store, own))) is not None:
-            _write_record(store, own, *record, suffix=_WRITTEN)
+            _write_record(store, own, *record, suffix=_WRITTEN_SUFFIX)
 
 
 def forget_copy(store: str, own: Ref) -> None:
     """Remove the record of an entry."""
     discard(path := _locate_record(store, own))
-    discard(path + _WRITTEN)
+    discard(path + _WRITTEN_SUFFIX)
 
 
-def find_changed(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> Changed:
+def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> ChangedSide:
     """Which entry alone has changed since both were equal; a deleted one has no date.
 
     The answer is ``unknown`` if both have, or if one is older than its record: it is from a backup or an old branch.
     """
     path = _locate_record(store, own)
     current = _read_record(path)
-    if (record := current or _read_record(path + _WRITTEN)) is None:
+    if (record := current or _read_record(path + _WRITTEN_SUFFIX)) is None:
         return "unknown"
     now, team_now = (float("inf") if each is None else each.timestamp() for each in (modified, team_modified))
     if now < record[0] or team_now < record[1]:

@@ -16,17 +16,22 @@ from . import current, naming
 if TYPE_CHECKING:
     from ..cli.session import Session
     from ..model import Ref
-    from .inventory import Place
+    from .inventory import ValueLocation
     from .manifest.compiled import Declaration
     from .project import Project
 
-_HOLDING: Final = ("store", "dotenv", "file", "env")  # the kinds of places that are listed only if they have a value
+_KINDS_WITH_VALUES: Final = (
+    "store",
+    "dotenv",
+    "file",
+    "env",
+)  # the kinds of places that are listed only if they have a value
 
 
-def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
+def warn_if_value_remains(session: Session, name: str, removed: Ref) -> None:
     """Warn if a name has another value now that its entry is removed, or was not there."""
     try:
-        if (found := _find_leftover(session, name, removed)) is not None:
+        if (found := _find_remaining_value(session, name, removed)) is not None:
             session.output.warning(f"{name} still has a value at {found[0]}; {found[1]}")
     except FactoryWagerError as error:  # the removal itself has succeeded
         session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
@@ -38,7 +43,7 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
     if project is None or session.dry_run:
         return
     with suppress(FactoryWagerError):  # the change itself has succeeded
-        named = naming.declared(session, ref.name)  # one that is not read from this entry
+        named = naming.find_named_declaration(session, ref.name)  # one that is not read from this entry
         for declaration in naming.list_declarations(session, ref) or ([named] if named else []):
             if _report_hiding_line(session, project, declaration):
                 continue
@@ -65,9 +70,9 @@ def warn_if_hidden(session: Session, ref: Ref) -> None:
                 _report_hiding_line(session, project, declaration)
 
 
-def find_used_place(session: Session, name: str) -> Place | None:
+def find_used_place(session: Session, name: str) -> ValueLocation | None:
     """The place from which `run` takes the variable that a name means."""
-    declaration = naming.declared(session, name)
+    declaration = naming.find_named_declaration(session, name)
     places = [] if declaration is None else _list_places(session, current.project(session), declaration)
     return next((place for place in places if place.is_used and place.error is None), None)
 
@@ -80,8 +85,8 @@ def has_any_value(session: Session, variable: str) -> bool:
         return any(place.kind != "env" for place in inventory.places)
 
 
-def create_named_set(_: Session) -> set[tuple[str, Ref]]:
-    """For `Session.once`: the entries that need no warning as missed copies, each with its store's name."""
+def create_reported_set(_: Session) -> set[tuple[str, Ref]]:
+    """For `Session.get_cached`: the entries that need no warning as missed copies, each with its store's name."""
     return set()
 
 
@@ -91,7 +96,7 @@ def _report_hiding_line(session: Session, project: Project, declaration: Declara
         return False
     from .dotenv.hiding import describe_hiding_line
 
-    with closing(current.resolver_of(session, project)) as resolver:
+    with closing(current.create_resolver(session, project)) as resolver:
         warning = describe_hiding_line(resolver, declaration.variable)
     if warning is None or all(place.ref is None for place in _list_places(session, project, declaration)):
         return False
@@ -99,13 +104,13 @@ def _report_hiding_line(session: Session, project: Project, declaration: Declara
     return True
 
 
-def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
+def _find_remaining_value(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
     """The place of the name's next value, and advice on removing it."""
-    if (declaration := naming.declared(session, name)) is not None:
+    if (declaration := naming.find_named_declaration(session, name)) is not None:
         for place in _list_places(session, current.project(session), declaration):
             if place.error is not None:
                 raise place.error
-            if place.kind in _HOLDING and not _is_entry(session, place, removed):
+            if place.kind in _KINDS_WITH_VALUES and not _is_entry(session, place, removed):
                 return _advise_removal(session, place)
     others = [*naming.list_candidates(session, name), *naming.list_shared_candidates(session, name)]
     if (ref := naming.find_first(session, (each for each in others if each != removed))) is None:
@@ -116,7 +121,7 @@ def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str]
 
 def _list_places(
     session: Session, project: Project, declaration: Declaration, *, until_store: bool = False
-) -> list[Place]:
+) -> list[ValueLocation]:
     """A variable's places in one project, strongest first.
 
     Args:
@@ -125,16 +130,16 @@ def _list_places(
     from .inventory import take_inventory
 
     if until_store:
-        project = project._replace(manifest=project.manifest.end_chain(declaration, ("store", session.store)))
-    with closing(current.resolver_of(session, project)) as resolver:
+        project = project._replace(manifest=project.manifest.truncate_chain(declaration, ("store", session.store)))
+    with closing(current.create_resolver(session, project)) as resolver:
         return session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
 
 
-def _is_entry(session: Session, place: Place, ref: Ref) -> bool:
+def _is_entry(session: Session, place: ValueLocation, ref: Ref) -> bool:
     return place.ref == ref and place.operations is not None and place.operations.name == session.store
 
 
-def _advise_removal(session: Session, place: Place) -> tuple[str, str]:
+def _advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
     if place.operations is None or place.ref is None:
         where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
         return where, "change or remove it there"
@@ -142,6 +147,6 @@ def _advise_removal(session: Session, place: Place) -> tuple[str, str]:
 
 
 def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
-    session.once(create_named_set).add((store, ref))
+    session.get_cached(create_reported_set).add((store, ref))
     command = "purge" if session.command == "purge" else "delete"
     return f"run `{naming.format_command(session, command, store, ref)}` to delete it"

@@ -9,25 +9,25 @@ from typing import Final
 
 from ..errors import ArgumentValueError, NotFoundError
 
-NAME: Final = "factorywager.toml"
-LOCAL: Final = "factorywager.local.toml"
+MANIFEST_NAME: Final = "factorywager.toml"
+LOCAL_MANIFEST_NAME: Final = "factorywager.local.toml"
 PYPROJECT: Final = "pyproject.toml"
 USUAL_DOTENV: Final = (".env", ".env.local")
 _TABLE: Final = b"tool.factorywager"
-_LONGEST: Final = 1 << 20  # bytes of a file in which a mark is looked for
+_MAX_BYTES: Final = 1 << 20  # bytes of a file in which a mark is looked for
 _DOTENV_NAMES: Final = (".env", ".dev.vars")  # parts of names; `file_names` is too slow to import for `get`
 _WORKSPACES: Final = ("apps", "packages", "services")  # the folders that hold a monorepo's apps
-_MOST_ENTRIES: Final = 200  # of one folder, so that a folder of data does not slow every command down
+_MAX_ENTRIES: Final = 200  # of one folder, so that a folder of data does not slow every command down
 
 
-def started_from(directory: str | None) -> str:
+def resolve_start_directory(directory: str | None) -> str:
     """The directory at which the search begins, absolute and free of links.
 
     Raises:
         ArgumentValueError: there is no such directory.
         NotFoundError: the current directory no longer exists.
     """
-    if directory is None and not here():
+    if directory is None and not get_current_directory():
         raise NotFoundError("the current directory no longer exists", hint="change to a directory that exists")
     path = os.path.realpath(directory or os.curdir)
     if not os.path.isdir(path):
@@ -35,7 +35,7 @@ def started_from(directory: str | None) -> str:
     return path
 
 
-def here() -> str:
+def get_current_directory() -> str:
     """The current directory; empty if it is gone."""
     try:
         return os.getcwd()
@@ -50,11 +50,11 @@ def enter_stored_spelling() -> None:
     """
     path = os.sep
     with suppress(OSError):
-        for name in filter(None, here().split(os.sep)):
+        for name in filter(None, get_current_directory().split(os.sep)):
             others = os.listdir(path) if os.path.lexists(os.path.join(path, name.swapcase())) else [name]
             same = (each for each in others if each.lower() == name.lower())
             path = os.path.join(path, name if name in others else next(same, name))
-        if here() not in ("", path):
+        if get_current_directory() not in ("", path):
             os.chdir(path)
 
 
@@ -64,8 +64,8 @@ def may_have_project(directory: str) -> bool:
 
     folders = list_search_path(directory)
     return any(
-        any(os.path.lexists(os.path.join(each, name)) for name in (NAME, LOCAL))
-        or _mentions(os.path.join(each, PYPROJECT))
+        any(os.path.lexists(os.path.join(each, name)) for name in (MANIFEST_NAME, LOCAL_MANIFEST_NAME))
+        or _may_have_tool_table(os.path.join(each, PYPROJECT))
         for each in folders
     ) or bool(find_imported_file(folders, parents=folders[:1]))
 
@@ -83,14 +83,14 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     Args:
         parents: the folders whose apps are searched as well.
     """
-    from ..transports.repositories import repository_of, top_of
+    from ..transports.repositories import find_worktree_root, resolve_git_file
 
-    if not folders or (top := top_of(folders[0])) is None:
+    if not folders or (top := find_worktree_root(folders[0])) is None:
         return None
     paths = _list_dotenv_files(folders, parents)
     if not any(os.path.basename(path) in USUAL_DOTENV for path in paths):
         try:
-            main, name = os.path.split(repository_of(os.path.join(top, ".git")) or "")
+            main, name = os.path.split(resolve_git_file(os.path.join(top, ".git")) or "")
         except OSError:  # it is a directory
             main = name = ""
         if name == ".git":
@@ -110,32 +110,32 @@ def _list_dotenv_files(folders: list[str], parents: list[str]) -> list[str]:
 def _list_paths(folder: str) -> list[str]:
     try:
         with os.scandir(folder) as entries:
-            return [entry.path for entry in islice(entries, _MOST_ENTRIES)]
+            return [entry.path for entry in islice(entries, _MAX_ENTRIES)]
     except OSError:
         return []
 
 
 def _is_imported(path: str) -> bool:
-    from ..transports.files.reading import read_found, text_of
+    from ..transports.files.reading import decode_file_text, read_regular_file
 
     try:
-        raw = read_found(os.path.realpath(path), _LONGEST)
+        raw = read_regular_file(os.path.realpath(path), _MAX_BYTES)
     except OSError:
         return False
     if b"FW_" not in raw and not (b"fw://" in raw and b"#" in raw):
         return False
     from .dotenv.lines import index_lines
 
-    return any(line.form != "value" for line in index_lines(text_of(raw)).values())
+    return any(line.form != "value" for line in index_lines(decode_file_text(raw)).values())
 
 
-def _mentions(path: str) -> bool:
-    from ..transports.files.reading import read_found
+def _may_have_tool_table(path: str) -> bool:
+    from ..transports.files.reading import read_regular_file
 
     try:
-        text = read_found(path, _LONGEST)
+        text = read_regular_file(path, _MAX_BYTES)
     except FileNotFoundError:
         return False
     except OSError:
         return True  # a link, or unreadable: reading the manifest reports it
-    return _TABLE in text or len(text) == _LONGEST
+    return _TABLE in text or len(text) == _MAX_BYTES

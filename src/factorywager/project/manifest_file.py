@@ -9,18 +9,18 @@ from typing import Any, Final, Literal, cast
 
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from ..model.named_tuple import NamedTuple
-from ..transports.files.descriptor import Failures
-from ..transports.files.exchange import FileDraft, read_if_there
-from ..transports.files.private import make_directory, rehearse_directory, remove
+from ..transports.files.descriptor import FileErrors
+from ..transports.files.exchange import FileDraft, read_if_exists
+from ..transports.files.private import check_can_make_directory, make_directory, remove
 from ..transports.files.reading import FileKind
-from .location import NAME, PYPROJECT
-from .manifest.tree import LARGEST, ValueTree, parse
-from .manifest.writing import UnwritableError, add_declarations, value, with_key, with_text
+from .location import MANIFEST_NAME, PYPROJECT
+from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
+from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, format_toml_value
 
 _KIND: Final = FileKind(
     "a manifest",
-    LARGEST,
-    Failures(
+    MAX_MANIFEST_BYTES,
+    FileErrors(
         hints={
             AccessDeniedError: "check that you can write to the file and its directory; the file was not changed",
             ConflictError: "review the file, then try again",
@@ -57,7 +57,7 @@ class ManifestChange(NamedTuple):
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
         if rehearse:
-            self._rehearse()
+            self._check_writable()
         elif self.private:
             with suppress(FactoryWagerError):
                 make_directory(os.path.dirname(self.path))
@@ -65,9 +65,9 @@ class ManifestChange(NamedTuple):
         else:
             self._write()
 
-    def take_back(self, *, rehearse: bool = False) -> Literal["restored", "removed", "kept", "untouched"]:
+    def undo(self, *, rehearse: bool = False) -> Literal["restored", "removed", "kept", "untouched"]:
         """Undo `write`; a file that another program has changed since is kept."""
-        now = read_if_there(self.path, _KIND)
+        now = read_if_exists(self.path, _KIND)
         if now is None or now == self.before:
             return "untouched"
         if now != self.after:
@@ -82,20 +82,20 @@ class ManifestChange(NamedTuple):
             draft.swap(self.after)
         return "restored"
 
-    def settle(self) -> None:
+    def remove_draft(self) -> None:
         """Remove the draft that a killed process may have left beside the file."""
         self._draft().remove()
 
-    def _rehearse(self) -> None:
+    def _check_writable(self) -> None:
         if self.private:
             return
         if self.before is None:
-            rehearse_directory(os.path.dirname(self.path), _KIND.failures, exists=True)
+            check_can_make_directory(os.path.dirname(self.path), _KIND.failures, exists=True)
         else:
-            self._draft().rehearse(self.after)
+            self._draft().check_writable(self.after)
 
     def _write(self) -> None:
-        if read_if_there(self.path, _KIND) == self.after:
+        if read_if_exists(self.path, _KIND) == self.after:
             return
         draft = self._draft()
         draft.remove()  # of a killed process
@@ -133,7 +133,7 @@ class ManifestFile(NamedTuple):
         return os.path.dirname(self.path)
 
     @property
-    def shown(self) -> str:
+    def display_path(self) -> str:
         """The path for errors and notes."""
         return os.path.relpath(self.path)
 
@@ -141,11 +141,11 @@ class ManifestFile(NamedTuple):
     def text(self) -> str:
         return self.raw.decode("utf-8-sig")
 
-    def changed(self, text: str) -> ManifestChange:
+    def plan_change(self, text: str) -> ManifestChange:
         """The change to a new text."""
         return ManifestChange(self.path, self.raw, text.encode())
 
-    def declaring(self, said: Mapping[str, Mapping[str, Any]]) -> ManifestChange:
+    def plan_declarations(self, declarations: Mapping[str, Mapping[str, Any]]) -> ManifestChange:
         """The change that adds declarations.
 
         Args:
@@ -155,12 +155,12 @@ class ManifestFile(NamedTuple):
             ConflictError: nothing can be added to it as it is written.
         """
         try:
-            return self.changed(add_declarations(self.text, said, self.below))
-        except UnwritableError as error:
-            hint = f"add a [secrets.{next(iter(said))}] table manually"
-            raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
+            return self.plan_change(add_declarations(self.text, declarations, self.below))
+        except UneditableManifestError as error:
+            hint = f"add a [secrets.{next(iter(declarations))}] table manually"
+            raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
-    def requesting(self, variable: str, request: str, at: str = "") -> ManifestChange:
+    def plan_request_rule(self, variable: str, request: str, at: str = "") -> ManifestChange:
         """The change that lets one more request carry a variable's value.
 
         Args:
@@ -169,38 +169,38 @@ class ManifestFile(NamedTuple):
         Raises:
             ConflictError: nothing can be added to it as it is written.
         """
-        tree = parse(self.raw, self.path)
+        tree = parse_manifest(self.raw, self.path)
         assert isinstance(tree, ValueTree)  # it is part of a project that was compiled
         table = (*self.below, "secrets", variable)
         lists = [path for path, place in tree.places.items() if f"{place.line}:{place.column}" == at]
         try:
             if lists:
-                return self.changed(with_text(self.text, cast("tuple[str, ...]", lists[0]), request))
+                return self.plan_change(append_to_list(self.text, cast("tuple[str, ...]", lists[0]), request))
             if table in tree.places:
-                return self.changed(with_key(self.text, table, "requests", [request]))
-            return self.declaring({variable: {"requests": [request]}})
-        except UnwritableError as error:
-            hint = f"add {value(request)} to `requests` under [secrets.{variable}] manually"
-            raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
+                return self.plan_change(add_key(self.text, table, "requests", [request]))
+            return self.plan_declarations({variable: {"requests": [request]}})
+        except UneditableManifestError as error:
+            hint = f"add {format_toml_value(request)} to `requests` under [secrets.{variable}] manually"
+            raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
 
-def manifest_in(directory: str) -> ManifestFile | None:
+def find_manifest_in(directory: str) -> ManifestFile | None:
     """The manifest of one directory; ``None`` if it has none."""
-    path = os.path.join(directory, NAME)
+    path = os.path.join(directory, MANIFEST_NAME)
     raw = _read(path)
     if raw is not None:
         return ManifestFile(path, (), raw)
     path = os.path.join(directory, PYPROJECT)
     raw = _read(path)
     if raw is not None and b"factorywager" in raw:
-        tree = parse(raw, path)
+        tree = parse_manifest(raw, path)
         tool: Any = tree.values.get("tool") if isinstance(tree, ValueTree) else None
         if isinstance(tool, dict) and "factorywager" in tool:
             return ManifestFile(path, ("tool", "factorywager"), raw)
     return None
 
 
-def manifest_at(path: str) -> ManifestFile:
+def read_manifest_file(path: str) -> ManifestFile:
     """A file of a project by its path: also one for a profile, or for this machine.
 
     Raises:
@@ -212,7 +212,7 @@ def manifest_at(path: str) -> ManifestFile:
     return ManifestFile(path, ("tool", "factorywager") if os.path.basename(path) == PYPROJECT else (), raw)
 
 
-def nearest(start: str, root: str) -> ManifestFile:
+def find_nearest_manifest(start: str, root: str) -> ManifestFile:
     """The manifest that is nearest to a directory, from there up to the project's root.
 
     Raises:
@@ -222,12 +222,12 @@ def nearest(start: str, root: str) -> ManifestFile:
     reject_other_branch(start)
     directory = start
     while True:
-        found = manifest_in(directory)
+        found = find_manifest_in(directory)
         if found is not None:
             return found
         if directory in (root, os.path.dirname(directory)):
             raise NotFoundError(
-                f"no {NAME} found in {start} or its parent directories up to {root}",
+                f"no {MANIFEST_NAME} found in {start} or its parent directories up to {root}",
                 hint="run `fw import` to create one from a .env file, or `fw init`",
             )
         directory = os.path.dirname(directory)
@@ -236,14 +236,14 @@ def nearest(start: str, root: str) -> ManifestFile:
 def reject_other_branch(directory: str) -> None:
     """See `Project.require_checked_out`; a directory without a valid project passes."""
     from .. import __version__
-    from .project import load
+    from .project import load_project
 
     try:
-        project = load(directory, (), os.environ, __version__)
+        project = load_project(directory, (), os.environ, __version__)
     except FactoryWagerError:
         return
     project.require_checked_out()
 
 
 def _read(path: str) -> bytes | None:
-    return read_if_there(path, _KIND) if os.path.isfile(path) else None
+    return read_if_exists(path, _KIND) if os.path.isfile(path) else None

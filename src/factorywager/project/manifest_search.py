@@ -17,20 +17,20 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import ConflictError, NotFoundError
 from ..model.home import config_directory
 from ..model.named_tuple import NamedTuple
-from ..transports.files.descriptor import Failures
+from ..transports.files.descriptor import FileErrors
 from ..transports.files.reading import read_owned
-from ..transports.repositories import list_search_path, top_of
-from .location import LOCAL, NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
-from .manifest.merging import Layer, Role
-from .manifest.problem import FilePlace, Problem
-from .manifest.tree import LARGEST, ValueTree, parse
+from ..transports.repositories import find_worktree_root, list_search_path
+from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
+from .manifest.merging import LayerRole, ManifestLayer
+from .manifest.problem import FilePlace, ManifestProblem
+from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
 
 if TYPE_CHECKING:
     from ..transports.branches import Branch
 
 _TABLE: Final = ("tool", "factorywager")
 
-_FAILURES: Final = Failures(hints={})
+_FAILURES: Final = FileErrors(hints={})
 
 
 class FoundManifests(NamedTuple):
@@ -44,8 +44,8 @@ class FoundManifests(NamedTuple):
     """
 
     root: str
-    layers: Sequence[Layer]
-    problems: Sequence[Problem]
+    layers: Sequence[ManifestLayer]
+    problems: Sequence[ManifestProblem]
     considered: Sequence[str]
 
 
@@ -69,68 +69,70 @@ class ManifestSearch:
     def __init__(self, start: str, environment: Mapping[str, str]) -> None:
         self._start = start
         self.considered: list[str] = []
-        self.problems: list[Problem] = []
+        self.problems: list[ManifestProblem] = []
         self._extending: list[str] = []
         self._extended: set[str] = set()
         self._trees: dict[str, ValueTree | None] = {}
         self.branch: Branch | None = None
         self.depends_on: list[str] = []
         self._checked_out: list[str] = []  # the folders that have a manifest of their own
-        repository = top_of(start)
-        directories = self._directories(start, repository)
+        repository = find_worktree_root(start)
+        directories = self._list_directories(start, repository)
         if repository is not None and self._find_branch(repository, directories):
-            directories = self._directories(start, repository)
+            directories = self._list_directories(start, repository)
         if not directories and not self.problems:  # a file that cannot be read may be the project's
             raise NotFoundError(
-                f"no {NAME} found in {start} or its parent directories within the repository",
+                f"no {MANIFEST_NAME} found in {start} or its parent directories within the repository",
                 hint="run `fw import` to create one from a .env file, or `fw init`",
             )
         directories = directories or [start]
         self.root = directories[0]
-        self._border = repository or self.root  # nothing outside of it is extended
-        self._ruling = directories
+        self._boundary = repository or self.root  # nothing outside of it is extended
+        self._project_directories = directories
         self._user_directory = config_directory(environment) or ""
-        path = os.path.join(self._user_directory, NAME)
+        path = os.path.join(self._user_directory, MANIFEST_NAME)
         self._user = self._read(path, in_checkout=False) if self._user_directory else None
 
-    def base(self) -> list[Layer]:
+    def list_base_layers(self) -> list[ManifestLayer]:
         """The layers without those of single profiles: they define the profiles."""
-        return self._layers(())
+        return self._list_layers(())
 
-    def all(self, profiles: Sequence[str]) -> FoundManifests:
+    def find_all(self, profiles: Sequence[str]) -> FoundManifests:
         """Every layer, with those of these profiles."""
         self._extended.clear()
-        return FoundManifests(self.root, self._layers(profiles), self.problems, list(dict.fromkeys(self.considered)))
+        return FoundManifests(
+            self.root, self._list_layers(profiles), self.problems, list(dict.fromkeys(self.considered))
+        )
 
-    def _layers(self, profiles: Sequence[str]) -> list[Layer]:
-        layers = [Layer(self._user, "user", self._user_directory)] if self._user is not None else []
-        for directory in self._ruling:
-            names: list[tuple[str, Role]] = [(f"factorywager.{profile}.toml", "project") for profile in profiles]
-            main = self._main(directory)
+    def _list_layers(self, profiles: Sequence[str]) -> list[ManifestLayer]:
+        layers = [ManifestLayer(self._user, "user", self._user_directory)] if self._user is not None else []
+        for directory in self._project_directories:
+            names: list[tuple[str, LayerRole]] = [(f"factorywager.{profile}.toml", "project") for profile in profiles]
+            main = self._read_main_manifest(directory)
             if main is not None:
-                layers += self._with_extended(directory, main)
-            for name, role in [*names, (LOCAL, "local")]:
+                layers += self._expand_extends(directory, main)
+            for name, role in [*names, (LOCAL_MANIFEST_NAME, "local")]:
                 tree = self._read(os.path.join(directory, name))
                 if tree is not None:
-                    layers.append(Layer(tree, role, directory))
+                    layers.append(ManifestLayer(tree, role, directory))
         return layers
 
-    def _directories(self, start: str, repository: str | None) -> list[str]:
+    def _list_directories(self, start: str, repository: str | None) -> list[str]:
         """The directories from the root of the project to the one at which the search begins."""
         found: list[str] = []
         for directory in list_search_path(start):
-            main = self._main(directory)
+            main = self._read_main_manifest(directory)
             if main is not None or repository is not None:
                 found.append(directory)
-            if main is not None and _is_last(main, in_repository=repository is not None):
+            if main is not None and _ends_search(main, in_repository=repository is not None):
                 break
-        while found and self._main(found[-1]) is None:
+        while found and self._read_main_manifest(found[-1]) is None:
             found.pop()
         return found[::-1]
 
     def _find_branch(self, top: str, directories: Sequence[str]) -> bool:
         """Look on other branches, if a dotenv file was imported and no manifest is as near as that file."""
-        self._checked_out = [each for each in directories if self._main(each) is not None]
+        self._checked_out = [each for each in directories if self._read_main_manifest(each) is not None]
         folders = list_search_path(self._start)
         if self._checked_out:
             folders = folders[: folders.index(self._checked_out[-1])]
@@ -140,16 +142,16 @@ class ManifestSearch:
             return False
         from ..transports.branches import find_branch
 
-        paths = [os.path.join(folder, name) for name in (NAME, PYPROJECT) for folder in folders]
+        paths = [os.path.join(folder, name) for name in (MANIFEST_NAME, PYPROJECT) for folder in folders]
         self.branch = find_branch(top, paths, is_manifest, self._start)
         if self.branch is not None:
             self.depends_on += [imported, *self.branch.list_ref_files()]
             self._trees.clear()
         return self.branch is not None
 
-    def _main(self, directory: str) -> ValueTree | None:
+    def _read_main_manifest(self, directory: str) -> ValueTree | None:
         """A directory's main manifest, which has one of two names."""
-        own = self._read(os.path.join(directory, NAME))
+        own = self._read(os.path.join(directory, MANIFEST_NAME))
         project = self._read(os.path.join(directory, PYPROJECT))
         table = None
         if project is not None:
@@ -160,42 +162,44 @@ class ManifestSearch:
         assert project is not None
         if own is not None:
             raise ConflictError(
-                f"{directory} has both {NAME} and a [tool.factorywager] table in {PYPROJECT}",
+                f"{directory} has both {MANIFEST_NAME} and a [tool.factorywager] table in {PYPROJECT}",
                 hint="merge the two and keep only one",
             )
-        return project.below(*_TABLE)
+        return project.subtree(*_TABLE)
 
-    def _with_extended(self, directory: str, tree: ValueTree) -> Iterator[Layer]:
+    def _expand_extends(self, directory: str, tree: ValueTree) -> Iterator[ManifestLayer]:
         """A manifest after all that it extends; each only once, so that a diamond is read once."""
         project = tree.values.get("project")
         extends = project.get("extends", ()) if isinstance(project, Mapping) else ()
         self._extending.append(tree.file)
         for at, text in enumerate(extends if isinstance(extends, list) else ()):
             place = tree.place(("project", "extends", at))
-            problem, inner = self._extension(directory, text)
+            problem, inner = self._read_extended(directory, text)
             if problem is not None:
-                self.problems.append(Problem(place, problem))
+                self.problems.append(ManifestProblem(place, problem))
             elif inner is not None and inner[1].file in self._extending:
-                self.problems.append(Problem(place, f"circular extends: {inner[1].file} already extends this file"))
+                self.problems.append(
+                    ManifestProblem(place, f"circular extends: {inner[1].file} already extends this file")
+                )
             elif inner is not None and inner[1].file not in self._extended:
                 self._extended.add(inner[1].file)
-                yield from self._with_extended(*inner)
+                yield from self._expand_extends(*inner)
         self._extending.pop()
-        yield Layer(tree, directory=directory)
+        yield ManifestLayer(tree, directory=directory)
 
-    def _extension(self, directory: str, text: Any) -> tuple[str | None, tuple[str, ValueTree] | None]:
+    def _read_extended(self, directory: str, text: Any) -> tuple[str | None, tuple[str, ValueTree] | None]:
         """The reason why a manifest cannot be extended, or its directory and its values."""
         if not isinstance(text, str):
             return None, None  # reported with the grammar
         path = os.path.normpath(os.path.join(directory, text))
-        if os.path.commonpath([os.path.realpath(path), self._border]) != self._border:
-            return f"cannot extend {text}, which is outside {self._border}", None
+        if os.path.commonpath([os.path.realpath(path), self._boundary]) != self._boundary:
+            return f"cannot extend {text}, which is outside {self._boundary}", None
         if os.path.isdir(path):
-            tree = self._main(path)
+            tree = self._read_main_manifest(path)
             return (
                 (None, (path, tree))
                 if tree is not None
-                else (f"cannot extend {text}: the directory has no {NAME}", None)
+                else (f"cannot extend {text}: the directory has no {MANIFEST_NAME}", None)
             )
         tree = self._read(path)
         return (
@@ -207,14 +211,14 @@ class ManifestSearch:
     def _read(self, path: str, *, in_checkout: bool = True) -> ValueTree | None:
         if path not in self._trees:
             self.considered.append(path)
-            raw = read_owned(path, LARGEST + 1, _FAILURES, found_from=self._start if in_checkout else None)
+            raw = read_owned(path, MAX_MANIFEST_BYTES + 1, _FAILURES, found_from=self._start if in_checkout else None)
             shown = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
-                committed = None if os.path.basename(path) == LOCAL else self.branch.read(path)
+                committed = None if os.path.basename(path) == LOCAL_MANIFEST_NAME else self.branch.read(path)
                 if committed is not None:
                     raw, shown = committed, f"{self.branch.name}:{self.branch.name_file(path).partition(':')[2]}"
-            tree = None if raw is None else parse(raw, shown)
-            if isinstance(tree, Problem):
+            tree = None if raw is None else parse_manifest(raw, shown)
+            if isinstance(tree, ManifestProblem):
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):
                     self.problems.append(tree)
                 tree = ValueTree(shown, {}, {(): FilePlace(shown)}) if os.path.basename(path) != PYPROJECT else None
@@ -222,7 +226,7 @@ class ManifestSearch:
         return self._trees[path]
 
 
-def _is_last(tree: ValueTree, *, in_repository: bool) -> bool:
+def _ends_search(tree: ValueTree, *, in_repository: bool) -> bool:
     """Whether the search stops at this manifest."""
     project = tree.values.get("project")
     keys = project if isinstance(project, Mapping) else {}

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
 from ..model import Ref
-from ..model.ref import entry_name, is_variable, typed
+from ..model.ref import entry_name, format_ref_arguments, is_variable
 from . import current
-from .location import here, may_have_project
+from .location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -26,14 +26,14 @@ if TYPE_CHECKING:
     from .manifest.compiled import Declaration, Manifest
     from .project import Project
 
-QUICK: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
+LOCAL_STORES: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
 """The stores that are asked only for a hint; a server may take long to answer."""
 
 
 # --- from a name to its entry -----------------------------------------------------------------
 
 
-def to_read(session: Session, name: str) -> Ref:
+def resolve_for_reading(session: Session, name: str) -> Ref:
     """The entry that a name means, whether or not it exists."""
     session.tolerate_broken_manifest((name,))
     if _is_exact(session, name) and len(set(list_candidates(session, name))) == 1:
@@ -41,8 +41,10 @@ def to_read(session: Session, name: str) -> Ref:
     return find_entry(session, name) or find_shared(session, name) or _name_new_entry(session, name)
 
 
-def to_change(session: Session, name: str) -> Ref:
-    """Like `to_read`, but never an inherited profile's entry, and a shared one only for the guide's fixed names."""
+def resolve_for_changing(session: Session, name: str) -> Ref:
+    """Like `resolve_for_reading`, but never an inherited profile's entry, and a shared one only for the
+    guide's fixed names.
+    """
     if _is_exact(session, name):
         return session.ref_to_write(name)
     if (found := find_entry(session, name, reading=False)) is not None:
@@ -50,7 +52,7 @@ def to_change(session: Session, name: str) -> Ref:
     return (find_shared(session, name) if is_fixed_name(session, name) else None) or _name_new_entry(session, name)
 
 
-def to_store(session: Session, name: str) -> Ref:
+def resolve_for_storing(session: Session, name: str) -> Ref:
     """The entry to which a new value goes. Warns of each entry with the same name that keeps its value."""
     ref = session.ref_to_write(name)
     if not _is_exact(session, name):
@@ -58,18 +60,18 @@ def to_store(session: Session, name: str) -> Ref:
         with nullcontext() if _uses_project(session, name) else suppress(AccessDeniedError):  # it may be write-only
             found = find_first(session, list_candidates(session, name, reading=False))
         ref = _name_new_entry(session, name) if found is None else _select_profile(session, name, found)
-    if (other := _find_shared_twin(session, name, ref)) is not None:
+    if (other := _find_shared_duplicate(session, name, ref)) is not None:
         session.output.warning(
             f"this changes only {ref}; the shared secret {other} keeps its value (add `--service {other.service}` to "
             f"change it instead)"
         )
-    _warn_of_twin(session, ref)
+    _warn_of_duplicate_spelling(session, ref)
     return ref
 
 
-def to_store_fixed(session: Session, name: str) -> Ref:
-    """`to_store` for `store-token` and `generate-jwt`, whose new entries go to the shared service."""
-    new, candidates = Ref(session.shared or session.service, name), list(list_candidates(session, name))
+def resolve_fixed_name(session: Session, name: str) -> Ref:
+    """`resolve_for_storing` for `store-token` and `generate-jwt`, whose new entries go to the shared service."""
+    new, candidates = Ref(session.shared_service or session.service, name), list(list_candidates(session, name))
     found = None if set(candidates) == {new} else find_first(session, candidates)
     return new if found is None else _select_profile(session, name, found)
 
@@ -77,15 +79,19 @@ def to_store_fixed(session: Session, name: str) -> Ref:
 def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | None:
     """The first of `list_candidates` that exists."""
     found = find_first(session, list_candidates(session, name, reading=reading))
-    if found is not None and session.store in QUICK and (other := _find_shared_twin(session, name, found)) is not None:
+    if (
+        found is not None
+        and session.store in LOCAL_STORES
+        and (other := _find_shared_duplicate(session, name, found)) is not None
+    ):
         session.output.warning(
             f"using {found}; to use the shared secret {other} instead, add `--service {other.service}`"
         )
     asked = session.ref(name)
     if found is not None and entry_name(found.name) != entry_name(asked.name):
-        from .other_names import other_name
+        from .other_names import get_alternate_ref
 
-        if found == other_name(Ref(found.service, entry_name(asked.name))):
+        if found == get_alternate_ref(Ref(found.service, entry_name(asked.name))):
             session.output.warning(f"{asked} not found; using {found}, which is the same variable under another name")
     return found
 
@@ -106,7 +112,7 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
     """
     ref = session.ref(name)
     is_named, is_project = not _uses_project(session, name), not _is_exact(session, name)
-    services = [ref.service] if is_named else session.own
+    services = [ref.service] if is_named else session.services
     project = find_project(session, ref.service)
     declaration = project and _find_declaration(project.manifest, ref.name)
     if declaration is not None and not is_named and (refs := _list_declared_entries(session, declaration)):
@@ -123,23 +129,23 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
             names.append(_find_migrated_name(name))
         yield from (Ref(service, each) for service in services for each in dict.fromkeys(names))
     if reading or (is_project and declaration is None and not is_typed_as_variable(ref.name)):
-        from .other_names import other_name
+        from .other_names import get_alternate_ref
 
         usual = entry_name(ref.name) if is_project and is_typed_as_variable(ref.name) else ref.name
-        for other in filter(None, (other_name(Ref(service, usual)) for service in services)):
+        for other in filter(None, (get_alternate_ref(Ref(service, usual)) for service in services)):
             if declaration is None or not list_declarations(session, other):  # DB_PASSWORD is not DATABASE_PASSWORD
                 yield other
 
 
 def list_shared_candidates(session: Session, name: str) -> list[Ref]:
     """The entries of the shared service that a name falls back to in a project."""
-    if not _uses_project(session, name) or session.shared is None:
+    if not _uses_project(session, name) or session.shared_service is None:
         return []
-    names = [name] if declared(session, name) else [name, _find_migrated_name(name)]
-    return [Ref.of(session.shared, each) for each in dict.fromkeys(names)]
+    names = [name] if find_named_declaration(session, name) else [name, _find_migrated_name(name)]
+    return [Ref.of(session.shared_service, each) for each in dict.fromkeys(names)]
 
 
-def declared(session: Session, name: str) -> Declaration | None:
+def find_named_declaration(session: Session, name: str) -> Declaration | None:
     """The declaration that a name means, in any spelling, unless the user has named a service."""
     manifest = current.manifest(session) if _uses_project(session, name) else None
     return None if manifest is None else _find_declaration(manifest, name)
@@ -149,9 +155,9 @@ def match_name(session: Session, pattern: str, ref: Ref) -> bool:
     """Whether a name or a pattern with wildcards matches an entry, by its stored name or by its variable."""
     from fnmatch import fnmatchcase
 
-    from ..model.standard_names import variable_of
+    from ..model.standard_names import variable_for_name
 
-    names = [ref.name, entry_name(ref.name), variable_of(ref.service, ref.name)]
+    names = [ref.name, entry_name(ref.name), variable_for_name(ref.service, ref.name)]
     if is_project_service(session, ref.service):
         names += [each.variable for each in list_declarations(session, ref)]
         if any(fnmatchcase(entry_name(name), entry_name(pattern)) for name in names):
@@ -188,14 +194,14 @@ def is_fixed_name(session: Session, name: str) -> bool:
     """Whether `store-token`, `store-db` or `generate-jwt` keeps this name in the shared service."""
     from ..model.standard_names import NAME_OF_VARIABLE
 
-    return name in NAME_OF_VARIABLE.values() and declared(session, name) is None
+    return name in NAME_OF_VARIABLE.values() and find_named_declaration(session, name) is None
 
 
 def _find_declaration(manifest: Manifest, name: str) -> Declaration | None:
     if name in manifest.declarations:
         return manifest.declarations[name]
     every = manifest.declarations.values()
-    by_entry = (each for each in every if each.kept_as is None and each.entry == name)
+    by_entry = (each for each in every if each.foreign_entry is None and each.entry == name)
     by_spelling = (each for each in every if entry_name(each.variable) == entry_name(name))
     return next(by_entry, None) or next(by_spelling, None)
 
@@ -203,13 +209,13 @@ def _find_declaration(manifest: Manifest, name: str) -> Declaration | None:
 def _list_declared_entries(session: Session, declaration: Declaration) -> list[Ref]:
     """The entries of the store in use in which `run` looks for a variable."""
     manifest, refs = current.project(session).manifest, []
-    for source in manifest.list_keepers(declaration):
-        said = manifest.sources[source]
-        if said["kind"] == "store":
-            refs += manifest.list_refs(declaration, source, said.get("service"))
-        elif said["kind"] == session.store:
+    for source in manifest.list_writable_sources(declaration):
+        source_keys = manifest.sources[source]
+        if source_keys["kind"] == "store":
+            refs += manifest.list_refs(declaration, source, source_keys.get("service"))
+        elif source_keys["kind"] == session.store:
             stores = current.resolver(session).list_stores(declaration)
-            refs += next(each for each in stores if each.name == source).refs(declaration)
+            refs += next(each for each in stores if each.name == source).list_refs(declaration)
     return list(dict.fromkeys(refs))
 
 
@@ -234,17 +240,17 @@ def _name_new_entry(session: Session, name: str) -> Ref:
     ref = session.ref(name)
     if _is_exact(session, name):
         return ref
-    from .other_names import ask_prefers_variables
+    from .other_names import prefers_variable_names
 
     project, service = find_project(session, ref.service), ref.service
     names = [entry_name(ref.name), ref.name] if is_typed_as_variable(ref.name) else [ref.name]
     if project is not None and (declaration := _find_declaration(project.manifest, ref.name)) is not None:
         refs = _list_declared_entries(session, declaration) if _uses_project(session, name) else []
         refs = refs or project.manifest.list_refs(declaration, "store", service)
-        home = project.manifest.home_of(declaration.variable)
+        home = project.manifest.find_home_service(declaration.variable)
         service = home if any(each.service == home for each in refs) else refs[0].service
         names = [each.name for each in refs if each.service == service]
-    is_variable_first = len(names) > 1 and session.run(ask_prefers_variables(session.operations, service))
+    is_variable_first = len(names) > 1 and session.run(prefers_variable_names(session.operations, service))
     return Ref(service, names[-1] if is_variable_first else names[0])
 
 
@@ -274,12 +280,12 @@ def find_project(session: Session, service: str) -> Project | None:
     """This directory's project, in the profile and the member that have a service; None if none has it."""
     if (manifest := find_manifest(session)) is not None and service in manifest.services:
         return current.project(session)
-    return session.once(_map_services).get(service)
+    return session.get_cached(_map_services).get(service)
 
 
 def is_project_service(session: Session, service: str) -> bool:
     """Whether a service belongs to `find_project`, or is the one that `migrate` gave this folder."""
-    return find_project(session, service) is not None or service == session.once(_find_folder_service)
+    return find_project(session, service) is not None or service == session.get_cached(_find_folder_service)
 
 
 def list_members(session: Session, variable: str) -> list[Project]:
@@ -289,7 +295,7 @@ def list_members(session: Session, variable: str) -> list[Project]:
     below = os.path.join(current.project(session).directory, "")
     return [
         project
-        for service, project in session.once(_map_services).items()
+        for service, project in session.get_cached(_map_services).items()
         if project.directory.startswith(below) and variable in project.manifest.declarations
         if service == project.manifest.service == project.manifest.services_of(variable)[-1] != manifest.service
     ]
@@ -297,26 +303,26 @@ def list_members(session: Session, variable: str) -> list[Project]:
 
 def list_project_services(session: Session) -> set[str]:
     """The services that `is_project_service` accepts here, or in any folder that was imported or set up."""
-    from .folders import recorded
+    from .folders import list_folder_services
 
-    services = set(session.once(_map_services))
-    for folder, service in recorded():
+    services = set(session.get_cached(_map_services))
+    for folder, service in list_folder_services():
         services |= {service, *_map_services(session, folder)}
     return services
 
 
 def _map_services(session: Session, folder: str | None = None) -> dict[str, Project]:
     found: dict[str, Project] = {}
-    if not may_have_project(folder or here()):
+    if not may_have_project(folder or get_current_directory()):
         return found
     from .. import __version__
-    from .project import load
+    from .project import load_project
 
     selected = tuple(session.settings.profiles)
     waiting: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected), (folder, ())]
     for directory, profiles in waiting:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
-            project = load(directory, profiles, os.environ, __version__)
+            project = load_project(directory, profiles, os.environ, __version__)
             found = dict.fromkeys(project.manifest.services, project) | found
             profiled = ((directory, (profile,)) for profile in project.profiles if profile != "default")
             members = ((member, each) for member in project.manifest.members for each in (selected, ()))
@@ -325,10 +331,10 @@ def _map_services(session: Session, folder: str | None = None) -> dict[str, Proj
 
 
 def _find_folder_service(_: Session) -> str | None:
-    from .folders import service_of
+    from .folders import find_folder_service
 
     with suppress(FactoryWagerError):
-        return service_of(here())
+        return find_folder_service(get_current_directory())
     return None
 
 
@@ -344,7 +350,7 @@ def list_declarations(session: Session, ref: Ref) -> list[Declaration]:
         each
         for each in manifest.declarations.values()
         if manifest.is_entry_of(each, ref.name)
-        if each.kept_as is None and ref.service in manifest.services_of(each.variable)
+        if each.foreign_entry is None and ref.service in manifest.services_of(each.variable)
     ]
 
 
@@ -361,13 +367,15 @@ def find_variable(session: Session, ref: Ref) -> str | None:
     return next(iter(variables), None)
 
 
-def words(session: Session, ref: Ref) -> str:
+def format_command_argument(session: Session, ref: Ref) -> str:
     """Format an entry as a command-line argument for this directory: its name alone, if that is enough."""
     from ..model.shell import quote_argument
-    from ..scan.finding import words_of
+    from ..scan.finding import format_entry_arguments
 
     is_plain = ref.service == session.service and session.options.service is None and not ref.name.startswith("-")
-    name = quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else words_of(*ref)
+    name = (
+        quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else format_entry_arguments(*ref)
+    )
     return f"{name}{session.profile_option if is_plain else ''}{session.store_option}"
 
 
@@ -376,7 +384,7 @@ def format_command(session: Session, command: str, store: str, ref: Ref) -> str:
     from ..model.shell import quote_argument
 
     option = session.store_option if store == session.store else f" --store {quote_argument(store)}"
-    return f"fw {command}{option} {typed(ref)}"
+    return f"fw {command}{option} {format_ref_arguments(ref)}"
 
 
 def find_declared_variable(session: Session, ref: Ref) -> str | None:
@@ -388,38 +396,40 @@ def find_declared_variable(session: Session, ref: Ref) -> str | None:
 # --- two entries for one name -----------------------------------------------------------------
 
 
-def _warn_of_twin(session: Session, ref: Ref) -> None:
+def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
     """Warn if an entry that is about to be written also exists under another spelling of its name."""
     from ..stores.spelling import ignores_case
 
     others = _list_spellings(ref.name)[1:]
     is_word = ref.name.islower() and ref.name.isalnum()  # not worth a lookup, and a row in the audit log, on each `set`
-    if not others or not (is_project_service(session, ref.service) or (not is_word and _is_quick(session))):
+    if not others or not (is_project_service(session, ref.service) or (not is_word and _is_local_store(session))):
         return
-    for twin in (Ref(ref.service, name) for name in others if not ignores_case(session.store, ref.service)):
-        if _exists_quietly(session, twin) and not _are_distinct(session, ref, twin):
+    for duplicate in (Ref(ref.service, name) for name in others if not ignores_case(session.store, ref.service)):
+        if _exists_quietly(session, duplicate) and not _are_distinct(session, ref, duplicate):
             session.output.warning(
-                f"{ref.service} also has {twin.name}, a separate secret that keeps its value; if you need only "
-                f"{ref.name}, run `{format_command(session, 'delete', session.store, twin)}`"
+                f"{ref.service} also has {duplicate.name}, a separate secret that keeps its value; if you need only "
+                f"{ref.name}, run `{format_command(session, 'delete', session.store, duplicate)}`"
             )
 
 
-def list_twins(session: Session) -> list[tuple[Ref, Ref, str]]:
+def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
     """The names that the project's services have in two spellings; none outside a project.
 
     Returns:
         For each, the entry that counts, the other one, and the command that deletes the other one.
     """
-    twins = []
-    for service in dict.fromkeys(filter(None, (*session.once(_map_services), session.once(_find_folder_service)))):
+    duplicates = []
+    for service in dict.fromkeys(
+        filter(None, (*session.get_cached(_map_services), session.get_cached(_find_folder_service)))
+    ):
         refs = [Ref(service, info.name) for info in session.run(session.operations.list(service))]
         refs.sort(key=lambda ref: (not list_declarations(session, ref), ref.name != entry_name(ref.name)))
         first: dict[str, Ref] = {}
         for ref in refs:
             used = first.setdefault(entry_name(ref.name), ref)
             if used != ref and not _are_distinct(session, used, ref):
-                twins.append((used, ref, format_command(session, "delete", session.store, ref)))
-    return twins
+                duplicates.append((used, ref, format_command(session, "delete", session.store, ref)))
+    return duplicates
 
 
 def open_for_hints(session: Session) -> Operations:
@@ -434,16 +444,16 @@ def _are_distinct(session: Session, *refs: Ref) -> bool:
     return all(any(each.entry == ref.name for each in list_declarations(session, ref)) for ref in refs)
 
 
-def _is_quick(session: Session) -> bool:
+def _is_local_store(session: Session) -> bool:
     operations = session.operations
-    return session.run(operations.serving(operations.terms())).name in QUICK
+    return session.run(operations.serving(operations.terms())).name in LOCAL_STORES
 
 
-def _find_shared_twin(session: Session, name: str, ref: Ref) -> Ref | None:
+def _find_shared_duplicate(session: Session, name: str, ref: Ref) -> Ref | None:
     """The shared entry with the same name, which may be another project's."""
-    if not _uses_project(session, name) or session.shared is None:
+    if not _uses_project(session, name) or session.shared_service is None:
         return None
-    other = Ref(session.shared, ref.name)
+    other = Ref(session.shared_service, ref.name)
     return other if other != ref and _exists_quietly(session, other) else None
 
 

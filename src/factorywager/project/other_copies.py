@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..model import Ref
 
 
-def name_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the copies in the team file (or in the user's store, if an entry is the team's), and the sync remotes.
 
     Args:
@@ -29,18 +29,18 @@ def name_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool])
             if (other := find_other_copies(session)) is not None:
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
-        _name_remotes(session, changes)
+        _report_remotes(session, changes)
 
 
-def _name_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the remotes that get the changes only with the next sync; none of them is contacted."""
     manifest = current.manifest(session)
     if manifest is None or session.dry_run or session.other_store is not None or session.command.startswith("sync"):
         return
     synced = (session.store, manifest.services[0])
     deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
-    for name, said in manifest.sync.items() if deletions else ():
-        if said.get("direction") != "pull" and not (said["store"] == "team" and manifest.reads_team):
+    for name, remote in manifest.sync.items() if deletions else ():
+        if remote.get("direction") != "pull" and not (remote["store"] == "team" and manifest.reads_team):
             verb, effect = ("plan", "to see what it still contains") if True in deletions else ("apply", "to update it")
             session.output.note(
                 f"The remote {name} was not changed. Run `fw sync {verb} {quote_argument(name)}` {effect}."

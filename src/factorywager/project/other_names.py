@@ -14,36 +14,36 @@ from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
 from ..flow import Flow
 from ..model import Ref
 from ..model.ref import entry_name
-from ..model.standard_names import NAME_OF_VARIABLE, SERVICE, name_of
+from ..model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
 from ..operations import Operations
 
-_OTHER: Final = {
+_ALTERNATE_NAMES: Final = {
     one: other
-    for variable, then in NAME_OF_VARIABLE.items()
-    for one, other in ((then, entry_name(variable)), (entry_name(variable), then))
+    for variable, legacy in NAME_OF_VARIABLE.items()
+    for one, other in ((legacy, entry_name(variable)), (entry_name(variable), legacy))
 }
-_LEADS: Final = str.maketrans("-_", "_-")
+_SWAP_DASHES: Final = str.maketrans("-_", "_-")
 
 
-def name_then(variable: str) -> str:
+def get_legacy_name(variable: str) -> str:
     """The name that version 1.3.8 gave the entry of an environment variable, in every service."""
     return NAME_OF_VARIABLE.get(variable) or variable.lower().replace("_", "-")
 
 
-def other_name(ref: Ref) -> Ref | None:
+def get_alternate_ref(ref: Ref) -> Ref | None:
     """The entry that may hold the same variable; ``None`` if every version gives it this name."""
     service, name = ref
-    if service != SERVICE and name in _OTHER:
-        other = _OTHER[name]
+    if service != SERVICE and name in _ALTERNATE_NAMES:
+        other = _ALTERNATE_NAMES[name]
     else:
         rest = name.lstrip("-_")
-        other = name[: len(name) - len(rest)].translate(_LEADS) + rest.replace('"', "")
+        other = name[: len(name) - len(rest)].translate(_SWAP_DASHES) + rest.replace('"', "")
     return Ref(service, other) if other not in ("", name) else None
 
 
-def standing(operations: Operations, ref: Ref) -> Flow[Ref]:
+def find_stored_spelling(operations: Operations, ref: Ref) -> Flow[Ref]:
     """The entry, or the one under its other name if only that is there."""
-    other = other_name(ref)
+    other = get_alternate_ref(ref)
     if other is None or (yield from operations.exists(ref)) or not (yield from operations.exists(other)):
         return ref
     return other
@@ -57,7 +57,7 @@ def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
         return False
 
 
-def ask_prefers_variables(operations: Operations, service: str) -> Flow[bool]:
+def prefers_variable_names(operations: Operations, service: str) -> Flow[bool]:
     """Whether a new entry of this service is named after its variable; see `spelling.prefers_variables`."""
     from ..stores.spelling import prefers_variables
 
@@ -73,20 +73,20 @@ def select_own_spellings(operations: Operations, service: str, variables: Collec
         names = {info.name for info in (yield from operations.list(service))}
     except (ArgumentValueError, AccessDeniedError):
         return set()
-    prefers = yield from ask_prefers_variables(operations, service)
+    prefers = yield from prefers_variable_names(operations, service)
     return {each for each in variables if entry_name(each) not in names and (prefers or each in names)}
 
 
-def named_then(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:
+def find_legacy_names(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:
     """The entries, by variable, that have the names of version 1.3.8, unless there is a later one under today's."""
-    now = {variable: name_of(service, variable) for variable in variables}
-    then = {name: name_then(variable) for variable, name in now.items()}
-    differing = {name: other for name, other in then.items() if other not in then}
-    names = (yield from in_force(operations, service, differing)) if differing else {}
-    return {variable: then[name] for variable, name in now.items() if names.get(name) == then[name]}
+    current = {variable: name_for_variable(service, variable) for variable in variables}
+    legacy = {name: get_legacy_name(variable) for variable, name in current.items()}
+    differing = {name: other for name, other in legacy.items() if other not in legacy}
+    names = (yield from find_names_in_use(operations, service, differing)) if differing else {}
+    return {variable: legacy[name] for variable, name in current.items() if names.get(name) == legacy[name]}
 
 
-def in_force(operations: Operations, service: str, names: Mapping[str, str]) -> Flow[dict[str, str]]:
+def find_names_in_use(operations: Operations, service: str, names: Mapping[str, str]) -> Flow[dict[str, str]]:
     """The one of its two names under which each entry exists; if both exist, that of the entry written last.
 
     The result is empty for a store that cannot list its entries, or must not.
@@ -100,5 +100,6 @@ def in_force(operations: Operations, service: str, names: Mapping[str, str]) -> 
         return {}
     written = {info.name: info.modified.timestamp() if info.modified else 0 for info in infos}
     return {
-        now: then if then in written and written[then] >= written.get(now, 0) else now for now, then in names.items()
+        current: legacy if legacy in written and written[legacy] >= written.get(current, 0) else current
+        for current, legacy in names.items()
     }

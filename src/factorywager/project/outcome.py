@@ -73,14 +73,14 @@ class ValueOutcome(NamedTuple):
         return "protected" if self.is_protected else self.status.value
 
 
-def wipe(outcomes: dict[str, ValueOutcome]) -> None:
+def wipe_outcomes(outcomes: dict[str, ValueOutcome]) -> None:
     """Wipe every value."""
     for outcome in outcomes.values():
         if outcome.value is not None:
             outcome.value.wipe()
 
 
-def revealed(outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
+def reveal_and_wipe(outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
     """The texts of those that have a value; the values are wiped."""
     texts = {}
     for name, outcome in outcomes.items():

@@ -11,7 +11,7 @@ import re
 from typing import Final
 
 from ..errors import DeadlineError, PlatformError
-from ..model.fields import InvalidError
+from ..model.fields import InvalidValueError
 
 TIME_LIMIT: Final = 1  # seconds for one match; ordinary ones take microseconds
 
@@ -41,9 +41,9 @@ def match_pattern(pattern: str, text: str) -> bool:
     try:
         answer = _match_in_child(pattern, text)
     except (PlatformError, DeadlineError) as error:
-        raise InvalidError(f"could not be checked against its pattern ({error})") from None
+        raise InvalidValueError(f"could not be checked against its pattern ({error})") from None
     if answer not in (b"0", b"1"):
-        raise InvalidError(
+        raise InvalidValueError(
             f"could not be checked: matching its pattern took more than {TIME_LIMIT} s (avoid nested repetition such "
             f"as `(a+)*`)"
         )
@@ -68,8 +68,8 @@ def _match_in_child(pattern: str, text: str) -> bytes:
     import marshal
 
     from ..flow import Deadline
-    from ..transports.processes import Command, Run, python
+    from ..transports.processes import Command, RunProcess, python_argv
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
-    command = Command(python("-S", "-c", _CHILD), environment)
-    return Run(command, Deadline(_STARTUP), given=marshal.dumps((pattern, text))).perform().output.strip()
+    command = Command(python_argv("-S", "-c", _CHILD), environment)
+    return RunProcess(command, Deadline(_STARTUP), given=marshal.dumps((pattern, text))).perform().output.strip()

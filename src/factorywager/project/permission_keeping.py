@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import __version__
 from ..errors import FactoryWagerError
-from .project import Project, load
+from .project import Project, load_project
 from .trust import Trust
 
 
@@ -26,19 +26,21 @@ def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
     for named, before in allowed.items():
         with suppress(FactoryWagerError):  # the next command asks for `fw allow`
             after = _load(named)
-            is_same = after.root == before.root and _describe(after, variable) == _describe(before, variable)
-            if is_same and _is_plain(after, variable):
+            is_same = after.root == before.root and _describe_without(after, variable) == _describe_without(
+                before, variable
+            )
+            if is_same and _is_plain_declaration(after, variable):
                 trust.allow(after)
 
 
 def _find_allowed(trust: Trust, named: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Project]]:
-    from .manifest.profiles import declared
+    from .manifest.profiles import collect_profiles
     from .manifest_search import ManifestSearch
 
     choices: list[tuple[str, ...]] = []
     with suppress(FactoryWagerError):
         if trust.has_record(project := _load(named)):
-            known = declared(ManifestSearch(project.directory, os.environ).base())
+            known = collect_profiles(ManifestSearch(project.directory, os.environ).list_base_layers())
             choices = [named, *((profile,) for profile in known)]
     for choice in choices:
         with suppress(FactoryWagerError):
@@ -47,17 +49,17 @@ def _find_allowed(trust: Trust, named: tuple[str, ...]) -> Iterator[tuple[tuple[
 
 
 def _load(named: Sequence[str]) -> Project:
-    return load(None, named, os.environ, __version__)
+    return load_project(None, named, os.environ, __version__)
 
 
-def _is_plain(project: Project, variable: str) -> bool:
+def _is_plain_declaration(project: Project, variable: str) -> bool:
     """Whether the declaration has no key that `set` does not write, such as a command that generates the value."""
     return {f"{variable}.", f"{variable}.name"}.issuperset(
         key for key in project.manifest.document["origins"] if key.startswith(f"{variable}.")
     )
 
 
-def _describe(project: Project, variable: str) -> dict[str, Any]:
+def _describe_without(project: Project, variable: str) -> dict[str, Any]:
     """The effective manifest without one variable."""
     document = {key: value for key, value in project.manifest.document.items() if key != "origins"}
     for key in ("secrets", "homes"):

@@ -16,12 +16,12 @@ from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..transports.files.reading import read_owned
-from ..transports.repositories import top_of
-from .manifest.compiled import DEFAULT, SCHEMA, Manifest
+from ..transports.repositories import find_worktree_root
+from .manifest.compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
 
-_LONGEST: Final = 1 << 24  # bytes of a compiled manifest
-_ALLOWED: Final = 5  # the schema in all digests, so that permissions last when `SCHEMA` changes
-_SHOWN: Final = 20  # problems in one error; the others are counted
+_MAX_CACHE_BYTES: Final = 1 << 24  # bytes of a compiled manifest
+_DIGEST_SCHEMA: Final = 5  # the schema in all digests, so that permissions last when `COMPILED_SCHEMA_VERSION` changes
+_MAX_PROBLEMS_SHOWN: Final = 20  # problems in one error; the others are counted
 
 
 class Project(NamedTuple):
@@ -60,10 +60,10 @@ class Project(NamedTuple):
                 hint=f"run the command on {self.branch}, or merge {self.branch} into this branch first",
             )
 
-    def file_of(self, source: str) -> str | None:
+    def locate_source_file(self, source: str) -> str | None:
         """The file that a source reads, absolute; ``None`` if it reads none."""
-        said = self.manifest.sources[source]
-        path = said.get("path") if said["kind"] == "file" else None
+        keys = self.manifest.sources[source]
+        path = keys.get("path") if keys["kind"] == "file" else None
         if not path:
             return None
         path = path.replace("{profile}", self.manifest.profiles[-1])
@@ -76,10 +76,10 @@ class Project(NamedTuple):
     @property
     def source_files(self) -> list[str]:
         """The files that its sources read, whether they are there or not."""
-        return [path for source in self.manifest.sources if (path := self.file_of(source)) is not None]
+        return [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
 
 
-def load(directory: str | None, named: Sequence[str], environment: Mapping[str, str], version: str) -> Project:
+def load_project(directory: str | None, named: Sequence[str], environment: Mapping[str, str], version: str) -> Project:
     """The project of a directory.
 
     Args:
@@ -94,15 +94,15 @@ def load(directory: str | None, named: Sequence[str], environment: Mapping[str, 
         AccessDeniedError: a file is another user's, or every user may write it.
         ConflictError: one directory has both kinds of manifest.
     """
-    from .location import started_from
+    from .location import resolve_start_directory
 
-    start = started_from(directory)
-    kept = _kept_at(start, named, environment)
-    document = _kept(kept, version) if kept is not None else None
+    start = resolve_start_directory(directory)
+    cache_path = _locate_cache(start, named, environment)
+    document = _read_cache(cache_path, version) if cache_path is not None else None
     if document is None:
-        document = _compiled(start, named, environment, version)
-        if kept is not None:
-            _keep(kept, document)
+        document = _compile(start, named, environment, version)
+        if cache_path is not None:
+            _write_cache(cache_path, document)
     files = document["files"]
     return Project(
         document["root"],
@@ -117,7 +117,7 @@ def load(directory: str | None, named: Sequence[str], environment: Mapping[str, 
     )
 
 
-def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], version: str) -> dict[str, Any]:
+def _compile(start: str, named: Sequence[str], environment: Mapping[str, str], version: str) -> dict[str, Any]:
     import json
     from hashlib import sha256
 
@@ -125,57 +125,57 @@ def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], 
     from .manifest.effective import compile_files
     from .manifest_search import ManifestSearch
 
-    before = None
-    files = ManifestSearch(start, environment)
-    if not files.problems:
-        known = profiles.declared(files.base())
+    found = None
+    search = ManifestSearch(start, environment)
+    if not search.problems:
+        known = profiles.collect_profiles(search.list_base_layers())
         for name in named:
             if name not in known:
-                from .manifest.problem import nearest
+                from .manifest.problem import suggest_similar
 
-                there = f"choose from: {', '.join(known)}"
-                raise ArgumentValueError(f"unknown profile {name!r}", hint=nearest(name, known) or there)
-        before = files.all(profiles.active(known, list(named) or [DEFAULT]))
-    problems = list(dict.fromkeys(files.problems))
+                choices = f"choose from: {', '.join(known)}"
+                raise ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
+        found = search.find_all(profiles.list_active_profiles(known, list(named) or [DEFAULT_PROFILE]))
+    problems = list(dict.fromkeys(search.problems))
     manifest = None
-    if before is not None and not problems:
-        manifest, problems = compile_files(before.layers, named, numbers(version))
+    if found is not None and not problems:
+        manifest, problems = compile_files(found.layers, named, parse_version(version))
     if manifest is None:
-        raise _wrong([str(problem) for problem in problems if not problem.is_warning])
-    assert before is not None
-    said = {key: value for key, value in manifest.document.items() if key != "origins"}
-    text = json.dumps(said | {"schema": _ALLOWED}, sort_keys=True)
+        raise _build_manifest_error([str(problem) for problem in problems if not problem.is_warning])
+    assert found is not None
+    keys = {key: value for key, value in manifest.document.items() if key != "origins"}
+    text = json.dumps(keys | {"schema": _DIGEST_SCHEMA}, sort_keys=True)
     return {
-        "schema": SCHEMA,
+        "schema": COMPILED_SCHEMA_VERSION,
         "version": version,
-        "root": before.root,
-        "directory": next((each.directory for each in reversed(before.layers) if each.role == "project"), before.root),
+        "root": found.root,
+        "directory": next((each.directory for each in reversed(found.layers) if each.role == "project"), found.root),
         "profiles": list(known),
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
-        "files": {path: _status(path) for path in before.considered},
-        "depends_on": {path: _status(path) for path in files.depends_on},
-        "branch": "" if files.branch is None else files.branch.name,
+        "files": {path: _stat_file(path) for path in found.considered},
+        "depends_on": {path: _stat_file(path) for path in search.depends_on},
+        "branch": "" if search.branch is None else search.branch.name,
         "manifest": manifest.document,
     }
 
 
-def _wrong(problems: Sequence[str]) -> FactoryWagerError:
-    shown = list(problems[:_SHOWN])
-    if len(problems) > _SHOWN:
-        shown.append(f"… and {len(problems) - _SHOWN} more")
+def _build_manifest_error(problems: Sequence[str]) -> FactoryWagerError:
+    shown = list(problems[:_MAX_PROBLEMS_SHOWN])
+    if len(problems) > _MAX_PROBLEMS_SHOWN:
+        shown.append(f"… and {len(problems) - _MAX_PROBLEMS_SHOWN} more")
     head = "invalid manifest" if len(problems) == 1 else f"invalid manifest ({len(problems)} errors)"
     return ArgumentValueError("\n  ".join([f"{head}:", *shown]))
 
 
-def numbers(version: str) -> tuple[int, int, int]:
+def parse_version(version: str) -> tuple[int, int, int]:
     """The three numbers of a version: ``1.4.0.dev0`` is 1, 4, 0."""
     parts = [int(part) for part in version.split(".")[:3] if part.isdecimal()]
     major, minor, patch = (*parts, 0, 0, 0)[:3]
     return major, minor, patch
 
 
-def _status(path: str) -> list[int] | None:
+def _stat_file(path: str) -> list[int] | None:
     """The properties that change with a file."""
     try:
         found = os.lstat(path)
@@ -184,41 +184,41 @@ def _status(path: str) -> list[int] | None:
     return [found.st_mtime_ns, found.st_ctime_ns, found.st_size, found.st_ino, found.st_uid, found.st_mode]
 
 
-def _kept_at(start: str, named: Sequence[str], environment: Mapping[str, str]) -> str | None:
+def _locate_cache(start: str, named: Sequence[str], environment: Mapping[str, str]) -> str | None:
     """The path of a compiled manifest in the cache; ``None`` without a cache."""
     base = cache_directory(environment)
     if base is None:
         return None
     from ..model.digests import blake2b
 
-    text = "\0".join([start, top_of(start) or "", environment.get("XDG_CONFIG_HOME", ""), *named])
+    text = "\0".join([start, find_worktree_root(start) or "", environment.get("XDG_CONFIG_HOME", ""), *named])
     key = blake2b(text.encode("utf-8", "surrogatepass"), digest_size=16)
     return os.path.join(base, "manifests", f"{key.hexdigest()}.json")
 
 
-def _kept(path: str, version: str) -> dict[str, Any] | None:
+def _read_cache(path: str, version: str) -> dict[str, Any] | None:
     """The manifest that was compiled before, if it is still valid."""
     try:
-        raw = read_owned(path, _LONGEST)
+        raw = read_owned(path, _MAX_CACHE_BYTES)
         if raw is None:
             return None
         document = read(raw.decode())
-        if document["schema"] != SCHEMA or document["version"] != version:
+        if document["schema"] != COMPILED_SCHEMA_VERSION or document["version"] != version:
             return None
-        if all(_status(path) == status for path, status in (document["files"] | document["depends_on"]).items()):
+        if all(_stat_file(path) == status for path, status in (document["files"] | document["depends_on"]).items()):
             return document  # type: ignore[no-any-return]
     except (FactoryWagerError, ValueError, KeyError, TypeError, AttributeError):
         pass
     return None
 
 
-def _keep(path: str, document: Mapping[str, Any]) -> None:
+def _write_cache(path: str, document: Mapping[str, Any]) -> None:
     """Cache a compiled manifest; nothing depends on it."""
     import json
 
     from ..transports.files.private import make_directory
-    from ..transports.files.writing import write_over
+    from ..transports.files.writing import write_atomically
 
     with suppress(FactoryWagerError):
         make_directory(os.path.dirname(path))
-        write_over(path, json.dumps(document).encode(), 0o600)
+        write_atomically(path, json.dumps(document).encode(), 0o600)

@@ -17,25 +17,25 @@ from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
 from ..model.settings import DELIVERED, STORE, is_behind_broker
-from ..transports.files.private import create_whole, make_directory, read_private
+from ..transports.files.private import create_atomically, make_directory, read_private
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
     from .manifest.compiled import Manifest
 
 # `run` only adds to these, so they stay the caller's.
-EXTENDED: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV")
+EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV")
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
 DECLARED, SETTING, GIVEN = "d", "s", "g"
 
-Origin = tuple[str, str, str, int]
+VariableOrigin = tuple[str, str, str, int]
 """A variable's kind, its project's service, the result of `describe_choice`, and the time in ms (0 for now)."""
 
 _VERSION: Final = "1"  # a record of another version is ignored
 _KEY_SIZE: Final = 32  # bytes
 _HASH_SIZE: Final = 6  # bytes; 2,000 hashes fit into a variable on Windows
-_LONGEST: Final = 32_000 if os.name == "nt" else 130_000  # characters of a variable (execve(2))
+_MAX_LENGTH: Final = 32_000 if os.name == "nt" else 130_000  # characters of a variable (execve(2))
 
 
 def read_key(directory: str, *, create: bool) -> bytes | None:
@@ -50,7 +50,7 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
     if not create:
         return None
     make_directory(os.path.dirname(path))
-    create_whole(path, os.urandom(_KEY_SIZE))  # another process may be first
+    create_atomically(path, os.urandom(_KEY_SIZE))  # another process may be first
     return read_key(directory, create=False)
 
 
@@ -78,12 +78,12 @@ def describe_choice(manifest: Manifest, settings: Settings, modes: Collection[st
     return ",".join([*profiles, f"store={store}"] if origin == "flag" else profiles)
 
 
-def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, Origin]) -> dict[bytes, bytes]:
+def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, VariableOrigin]) -> dict[bytes, bytes]:
     """Return the variable that records these; nothing behind the broker, where only the environment has values."""
     key = find_key(create=True) if origins and not is_behind_broker() else None
     if key is None:
         return {}
-    groups: dict[Origin, list[str]] = {}
+    groups: dict[VariableOrigin, list[str]] = {}
     for name, origin in origins.items():
         groups.setdefault(origin, []).append(_hash(key, name, variables[name]))
     now = time.time_ns() // 1_000_000
@@ -91,15 +91,15 @@ def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, Origi
         f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{when or now}.{''.join(hashes)}"
         for (kind, service, choice, when), hashes in groups.items()
     ]
-    return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_LONGEST]}
+    return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_MAX_LENGTH]}
 
 
-def read_record(environment: Mapping[str, str]) -> dict[str, Origin]:
+def read_record(environment: Mapping[str, str]) -> dict[str, VariableOrigin]:
     """Return the variables that still have the value that was recorded."""
     version, *groups = environment.get(DELIVERED, "").split(":")
     if version != _VERSION or (key := find_key()) is None:
         return {}
-    known: dict[str, Origin] = {}
+    known: dict[str, VariableOrigin] = {}
     try:
         for group in groups:
             kind, service, choice, when, hashes = group.split(".")

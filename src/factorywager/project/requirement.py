@@ -8,19 +8,19 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
 from ..model.ref import describe_store
-from .location import here
-from .manifest.compiled import DEFAULT, Manifest
+from .location import get_current_directory
+from .manifest.compiled import DEFAULT_PROFILE, Manifest
 from .outcome import ValueOutcome, ValueStatus
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
-_ABSENT = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
-_NAMED = 10  # names in a hint; `setup` finds them all without
-_SOON = 14 * 86_400  # seconds before a token expires
+_PLAIN_ABSENCES = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
+_MAX_NAMES_IN_HINT = 10  # names in a hint; `setup` finds them all without
+_EXPIRY_WARNING_SECONDS = 14 * 86_400  # seconds before a token expires
 _FILE = ".env"
-_OF_ONE_MACHINE = ".env.local"  # which programs prefer to the other
+_LOCAL_FILE = ".env.local"  # which programs prefer to the other
 
 
-def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
+def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
     """Check that all required values are there and valid.
 
     Groups are judged over the declarations that have an outcome.
@@ -46,75 +46,88 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     lines = [*_describe_failures(failed), *map(describe_problem, [*missing, *invalid]), *map(str, groups)]
     if not lines:
         return
-    text = lines[0] if len(lines) == 1 else "\n  ".join([_head(failed, missing, invalid, groups), *lines])
-    names = [each.name for each in [*missing, *invalid] if manifest.keeper(each.declaration) is not None]
-    said = " ".join([spell_command(manifest, "setup"), *(names if len(names) <= _NAMED else ())])
-    hint = f"run `{said}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
+    text = lines[0] if len(lines) == 1 else "\n  ".join([_summarize_counts(failed, missing, invalid, groups), *lines])
+    names = [each.name for each in [*missing, *invalid] if manifest.find_writable_source(each.declaration) is not None]
+    command = " ".join(
+        [format_profile_command(manifest, "setup"), *(names if len(names) <= _MAX_NAMES_IN_HINT else ())]
+    )
+    hint = f"run `{command}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
     files = [f"{_FILE}.{manifest.profiles[-1]}"]
-    if DEFAULT in manifest.profiles:  # the values of these files are stored for that profile
-        files += [_OF_ONE_MACHINE, _FILE]
+    if DEFAULT_PROFILE in manifest.profiles:  # the values of these files are stored for that profile
+        files += [_LOCAL_FILE, _FILE]
     for file in files:
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
-        if written := _written(file, [name for name in names if name not in in_file]):
-            which = ["--all"] if len(written) > _NAMED else [word for name in written for word in ("--only", name)]
+        if written := _find_in_dotenv(file, [name for name in names if name not in in_file]):
+            which = (
+                ["--all"]
+                if len(written) > _MAX_NAMES_IN_HINT
+                else [word for name in written for word in ("--only", name)]
+            )
             is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
             hint = (
                 f"run `fw import {' '.join([file, *(() if is_detected else which)])}` to move the values to the store"
             )
             break
     else:
-        if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
+        if (
+            names
+            and not os.path.lexists(_FILE)
+            and (other := find_in_main_work_tree(_FILE))
+            and _find_in_dotenv(other, names)
+        ):
             from ..model.shell import format_copy
 
             hint = f"run `{format_copy(other, _FILE)}` to copy the values from the main worktree"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
-        raise _like(cause, text) from cause
+        raise _copy_with_message(cause, text) from cause
     if missing or groups:
-        explain = f"`{spell_command(manifest, 'explain')} NAME`"
+        explain = f"`{format_profile_command(manifest, 'explain')} NAME`"
         raise NotFoundError(text, hint=hint or f"run {explain} to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
 
 
 def warn_of_expiry(name: str, token: str) -> None:
     """Warn of a JSON web token that expires soon; one that has expired is not valid."""
-    from .kinds.encoded import end_of_jwt
+    from .kinds.encoded import read_jwt_expiry
 
-    ends = end_of_jwt(token)
-    if ends is not None and ends - time.time() < _SOON:
-        warn(f"{name} is a JWT that expires on {time.strftime('%Y-%m-%d', time.gmtime(ends))}", ExpiredWarning)
+    expiry = read_jwt_expiry(token)
+    if expiry is not None and expiry - time.time() < _EXPIRY_WARNING_SECONDS:
+        warn(f"{name} is a JWT that expires on {time.strftime('%Y-%m-%d', time.gmtime(expiry))}", ExpiredWarning)
 
 
-def spell_command(manifest: Manifest, command: str) -> str:
+def format_profile_command(manifest: Manifest, command: str) -> str:
     """A command for a hint, with the selected profiles: ``fw setup --profile staging``."""
-    if manifest.profiles[-1] == DEFAULT:
+    if manifest.profiles[-1] == DEFAULT_PROFILE:
         return f"fw {command}"
-    return f"fw {command} --profile {','.join(each for each in manifest.profiles if each != DEFAULT)}"
+    return f"fw {command} --profile {','.join(each for each in manifest.profiles if each != DEFAULT_PROFILE)}"
 
 
-def _written(file: str, names: Sequence[str]) -> dict[str, bool]:
+def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
     """The variables among these that have a value in a dotenv file, and whether that looks like a secret."""
-    from ..formats.classification import is_value, suspect
+    from ..formats.classification import find_suspicion, is_value
     from ..formats.dotenv import read_values
-    from ..transports.files.reading import read_found
+    from ..transports.files.reading import read_regular_file
 
     try:
-        values = read_values(read_found(file, 1 << 20), file, {}) if names else {}
+        values = read_values(read_regular_file(file, 1 << 20), file, {}) if names else {}
     except (OSError, FactoryWagerError):
         return {}
-    return {name: suspect(name, values[name]) is not None for name in names if is_value(name, values.get(name) or "")}
+    return {
+        name: find_suspicion(name, values[name]) is not None for name in names if is_value(name, values.get(name) or "")
+    }
 
 
 def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
-    from ..transports.repositories import repository_of, top_of
+    from ..transports.repositories import find_worktree_root, resolve_git_file
 
     start = os.path.realpath(os.curdir)
     folder = os.path.realpath(os.path.dirname(path) or os.curdir)
-    top = top_of(folder)
+    top = find_worktree_root(folder)
     try:
-        repository = None if top is None else repository_of(os.path.join(top, ".git"))
+        repository = None if top is None else resolve_git_file(os.path.join(top, ".git"))
     except OSError:  # it is a directory
         return None
     if top is None or repository is None or os.path.basename(repository) != ".git":
@@ -123,7 +136,7 @@ def find_in_main_work_tree(path: str) -> str | None:
     return os.path.relpath(main, start)
 
 
-def _head(
+def _summarize_counts(
     failed: Sequence[ValueOutcome],
     missing: Sequence[ValueOutcome],
     invalid: Sequence[ValueOutcome],
@@ -164,12 +177,14 @@ def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
 
 def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:
     """Why the search found no usable value; see `describe_problem`."""
-    places = [describe_place(each.source) for each in outcome.tried if each.why in _ABSENT] if with_places else []
-    reasons = [str(each) for each in outcome.tried if each.why not in _ABSENT]
+    places = (
+        [describe_place(each.source) for each in outcome.tried if each.why in _PLAIN_ABSENCES] if with_places else []
+    )
+    reasons = [str(each) for each in outcome.tried if each.why not in _PLAIN_ABSENCES]
     return "; ".join(filter(None, [f"not found in {' or '.join(places)}" if places else "", *reasons, outcome.problem]))
 
 
-def describe_invalid(name: str, place: str | None, complaint: str) -> str:
+def describe_invalid(name: str, place: str | None, message: str) -> str:
     """A sentence about an invalid value: ``PORT in .env must be an integer``.
 
     Args:
@@ -177,12 +192,12 @@ def describe_invalid(name: str, place: str | None, complaint: str) -> str:
     """
     source, _, detail = (place or "").removesuffix(")").partition(" (")
     if place in ("the default", "compose"):
-        return f"the {'composed' if place == 'compose' else 'default'} value of {name} {complaint}"
+        return f"the {'composed' if place == 'compose' else 'default'} value of {name} {message}"
     if detail == f"${name}":
         place = "the environment"
     elif source.endswith(("dotenv", "dotenv-of-profile")) and detail:  # the file sources that `fw init` declares
-        place = detail.removeprefix(here() + os.sep)
-    return f"{name} in {place and describe_place(place)} {complaint}"
+        place = detail.removeprefix(get_current_directory() + os.sep)
+    return f"{name} in {place and describe_place(place)} {message}"
 
 
 def describe_place(place: str) -> str:
@@ -196,7 +211,7 @@ def describe_place(place: str) -> str:
     return f"the environment ({detail})" if source == "env" and detail.startswith("$") else place
 
 
-def _like(cause: FactoryWagerError, text: str) -> FactoryWagerError:
+def _copy_with_message(cause: FactoryWagerError, text: str) -> FactoryWagerError:
     """The same kind of error, with everything in its text."""
     error = again(cause)
     error.message = text

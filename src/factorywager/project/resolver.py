@@ -31,24 +31,24 @@ from ..errors import (
 )
 from ..flow import Deadline, Flow
 from ..model import Secret
-from ..model.fields import InvalidError
+from ..model.fields import InvalidValueError
 from ..model.settings import DELIVERED, FORWARDED, HOOK_STATE, Settings
 from ..operations import Operations
 from .delivery import check_declared
 from .manifest import delivered
-from .manifest.compiled import DEFAULT, Declaration
+from .manifest.compiled import DEFAULT_PROFILE, Declaration
 from .outcome import ValueOutcome, ValueStatus
 from .record import describe_choice
-from .sources.search import Search
+from .sources.search import ChainSearch
 from .sources.source import EnvironmentSource, Source, SourceAttempt
-from .sources.sources import Sources
+from .sources.sources import ProjectSources
 
 if TYPE_CHECKING:
-    from ..leases.leases import Leases
+    from ..leases.leases import LeaseManager
     from ..model import Info, Ref
     from .dotenv.resolving import DotenvSources
-    from .inheritance import Inheritance
-    from .manifest.policy import Due
+    from .inheritance import InheritedEnvironment
+    from .manifest.policy import DueDate
     from .project import Project
     from .sources.store_source import StoreSource
 
@@ -84,7 +84,7 @@ class Resolver:
         ask: Callable[[Declaration], Secret] | None = None,
         allowed: Callable[[], bool] = lambda: False,
         settings: Settings | None = None,
-        leases: Leases | None = None,
+        leases: LeaseManager | None = None,
     ) -> None:
         self.project = project
         self.manifest = project.manifest
@@ -95,14 +95,14 @@ class Resolver:
         self._timeout = timeout
         self._settings = settings
         self.is_nested = DELIVERED in environment or HOOK_STATE in environment  # whether `fw` may have set variables
-        self._sources = Sources(project, operations, environment, ask, allowed, settings, leases)
+        self._sources = ProjectSources(project, operations, environment, ask, allowed, settings, leases)
 
     @cached_property
-    def inheritance(self) -> Inheritance:
+    def inheritance(self) -> InheritedEnvironment:
         """Which variables of the environment `fw` has set."""
-        from .inheritance import Inheritance
+        from .inheritance import InheritedEnvironment
 
-        return Inheritance(self._environment, self.project, self._settings)
+        return InheritedEnvironment(self._environment, self.project, self._settings)
 
     @property
     def environment(self) -> Mapping[str, str]:
@@ -127,21 +127,21 @@ class Resolver:
             profile: ``None`` for the active ones, if that project has them.
 
         Raises:
-            NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load`.
+            NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load_project`.
         """
         from .. import __version__
-        from .project import load
+        from .project import load_project
 
         def is_allowed() -> bool:
             from .trust import Trust
 
             return Trust().is_allowed(other)
 
-        active = [each for each in self.manifest.profiles if each != DEFAULT]
-        other = load(directory, [profile] if profile else (), self._environment, __version__)
+        active = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]
+        other = load_project(directory, [profile] if profile else (), self._environment, __version__)
         if profile is None and active:
             with suppress(ArgumentValueError):
-                other = load(directory, active, self._environment, __version__)
+                other = load_project(directory, active, self._environment, __version__)
         return Resolver(
             other,
             self.operations,
@@ -167,7 +167,7 @@ class Resolver:
         """Whether a variable may only come from the environment; see `BrokeredResolver`."""
         return False
 
-    def serve(self, path: str) -> None:
+    def exclude_served_file(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
         self._sources.served = os.path.realpath(path)
         for layout in self.dotenv.layouts:
@@ -214,11 +214,11 @@ class Resolver:
             check_declared(self.manifest, names)
         listed = set(declared if names is None else names)
         wanted = {name: declaration for name, declaration in declared.items() if name in listed}
-        needed = self._needed(wanted)
+        needed = self._add_inputs(wanted)
         deadline = Deadline(self._timeout)
 
         def search(declarations: Collection[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            taken = self.dotenv.take_lines(declarations) if files_first and self.manifest.dotenvs else {}
+            taken = self.dotenv.resolve_from_files(declarations) if files_first and self.manifest.dotenvs else {}
             rest = [each for each in declarations if each.variable not in taken]
             return taken | (
                 yield from self._search(rest, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
@@ -230,15 +230,15 @@ class Resolver:
                 outcomes, lambda more: search([declared[name] for name in more]), callers_first=callers_first
             )
             if files_first:
-                self.dotenv.excuse_absent(outcomes)
+                self.dotenv.relax_absent(outcomes)
         if any(name not in outcomes for name in needed):
-            from .composition import Composition
+            from .composition import Composer
 
-            Composition(self._checked, self._missing).complete(needed, outcomes)
+            Composer(self._validate, self._report_missing).complete(needed, outcomes)
         for name, declaration in wanted.items():
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):
-                outcomes[name] = _not_allowed(outcomes[name])
+                outcomes[name] = _reject_untrusted(outcomes[name])
             elif value is not None:
                 _warn_of_op(outcomes[name], value)
         for name, outcome in outcomes.items():
@@ -282,8 +282,8 @@ class Resolver:
         """Return outcomes whose ``source`` is the place from which a program under `run` gets each value."""
         outcomes = yield from self.resolve_for_program(names, callers_first=True)
         for name, each in outcomes.items():
-            if each.value is not None and self.dotenv.read_caller(name) is not None:
-                outcomes[name] = self._checked(each.declaration, each.value, f"env (${name})", (), is_extracted=True)
+            if each.value is not None and self.dotenv.read_caller_value(name) is not None:
+                outcomes[name] = self._validate(each.declaration, each.value, f"env (${name})", (), is_extracted=True)
             else:
                 outcomes[name] = self.dotenv.prefer_file(each)
         return outcomes
@@ -318,7 +318,7 @@ class Resolver:
             yield from self.resolve_all([name for name in names if name not in settings], files_first=True)
         )
 
-    def inputs_of(self, names: Iterable[str]) -> list[str]:
+    def list_inputs(self, names: Iterable[str]) -> list[str]:
         """These variables, with each composed one replaced by those that it is made of.
 
         Raises:
@@ -327,7 +327,7 @@ class Resolver:
         names = list(names)
         self.check_names(names)
         declared = self.manifest.declarations
-        needed = self._needed({name: declared[name] for name in names})
+        needed = self._add_inputs({name: declared[name] for name in names})
         return [name for name, declaration in needed.items() if declaration.compose is None]
 
     def check_names(self, names: Sequence[str]) -> None:
@@ -338,7 +338,7 @@ class Resolver:
         """
         for name in names:
             if name not in self.manifest.declarations and name in self.list_settings():
-                home = self.dotenv.settings[name].find_home(name)
+                home = self.dotenv.settings[name].find_primary_file(name)
                 raise ArgumentValueError(
                     f"{name} is a setting in {home and os.path.relpath(home.path)}, and not declared in the manifest",
                     hint=f"run `fw get {name}` to see its value, or edit the file to change it",
@@ -346,25 +346,25 @@ class Resolver:
         check_declared(self.manifest, names)
 
     def require(self, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
-        """Raise one error for everything that is missing or not valid; see `requirement.check`."""
+        """Raise one error for everything that is missing or not valid; see `requirement.require_values`."""
         if self.manifest.groups or any(each.value is None for each in outcomes.values()):
-            from .requirement import check
+            from .requirement import require_values
 
-            check(self.manifest, outcomes, at_run=at_run)
+            require_values(self.manifest, outcomes, at_run=at_run)
 
-    def dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, Due]]:
+    def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
         """The due dates of values whose declaration has a policy and whose store keeps dates."""
-        from .dates import dates
+        from .dates import find_due_dates
 
-        return dates(outcomes, self._sources)
+        return find_due_dates(outcomes, self._sources)
 
-    def info(
+    def find_info(
         self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
     ) -> Flow[Info | None]:
         """The store's information on the entry that has a value, such as the times of its change and its end."""
-        from .dates import info_of
+        from .dates import find_entry_info
 
-        return info_of(outcome, self._sources, {} if listed is None else listed)
+        return find_entry_info(outcome, self._sources, {} if listed is None else listed)
 
     def destination(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes; ``None`` if no link of the chain keeps values."""
@@ -372,28 +372,28 @@ class Resolver:
 
     def list_stores(self, declaration: Declaration) -> list[StoreSource]:
         """The writable stores in its chain, in order."""
-        return [self._sources.store(name) for name in self.manifest.list_keepers(declaration)]
+        return [self._sources.open_store(name) for name in self.manifest.list_writable_sources(declaration)]
 
     def list_entries(self, names: Iterable[str]) -> list[Ref]:
         """Return the entries of the store in use that may hold these variables or their inputs; none is read."""
         declared, sources = self.manifest.declarations, self.manifest.sources
         return [
             ref
-            for each in self._needed({name: declared[name] for name in names if name in declared}).values()
+            for each in self._add_inputs({name: declared[name] for name in names if name in declared}).values()
             for link in each.chain
-            if sources[link.source]["kind"] == "store" and each.kept_as is None
-            for ref in self._sources.store(link.source).refs(each)
+            if sources[link.source]["kind"] == "store" and each.foreign_entry is None
+            for ref in self._sources.open_store(link.source).list_refs(each)
         ]
 
     def open_sources(self, *, ask: bool = False, keeps: bool = False) -> Mapping[str, Source]:
-        """Return the manifest's sources by name; nothing is connected yet. See `Sources.opened`."""
-        opened = self._sources.opened(ask=ask, keeps=keeps)
+        """Return the manifest's sources by name; nothing is connected yet. See `ProjectSources.open_all`."""
+        opened = self._sources.open_all(ask=ask, keeps=keeps)
         if not self.is_nested:
             return opened
         own = {
-            name: EnvironmentSource(name, said.get("prefix", ""), self.environment)
-            for name, said in self.manifest.sources.items()
-            if said["kind"] == "env"
+            name: EnvironmentSource(name, source_keys.get("prefix", ""), self.environment)
+            for name, source_keys in self.manifest.sources.items()
+            if source_keys["kind"] == "env"
         }
         return ChainMap[str, Source](own, opened)  # type: ignore[arg-type]  # it is only read
 
@@ -406,11 +406,11 @@ class Resolver:
         operations, declared = self.operations.until(deadline), self.manifest.declarations
         values, rest = yield from read_forwarded(operations, self.manifest, declarations, self.environment)
         return {
-            name: self._checked(declared[name], value, "the forwarded store", (), is_extracted=True)
+            name: self._validate(declared[name], value, "the forwarded store", (), is_extracted=True)
             for name, value in values.items()
         }, rest
 
-    def places(self, declaration: Declaration) -> list[str]:
+    def describe_sources(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
         opened = self.open_sources()
         return [opened[link.source].place(declaration) for link in declaration.chain]
@@ -431,49 +431,49 @@ class Resolver:
         asked = list(declarations)
         outcomes: dict[str, ValueOutcome] = {}
         if self.manifest.dotenvs:
-            outcomes = self.dotenv.take_callers(asked) if callers_first else {}
+            outcomes = self.dotenv.resolve_from_caller(asked) if callers_first else {}
             asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
         if self.operations.name == FORWARDED and asked:
             forwarded, asked = yield from self.read_forwarded(asked, deadline)
             outcomes |= forwarded
-        search = Search(self.open_sources(ask=ask, keeps=mint), deadline)
-        found = yield from search.run([each for each in asked if each.said.get("compose") is None])
+        search = ChainSearch(self.open_sources(ask=ask, keeps=mint), deadline)
+        found = yield from search.run([each for each in asked if each.table.get("compose") is None])
         if unlock and any(walk.failure is not None and walk.failure.is_protected for walk in found.values()):
             yield from self._sources.unlock_values(found.values(), deadline)
         if self.manifest.reads_team:
             self.differing += yield from self._sources.compare_with_team(found, deadline)
-        if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
-            from .sources.references import replace_all
+        if any(walk.value is not None and _has_reference(walk.value) for walk in found.values()):
+            from .sources.references import expand_references
 
             operations = self.operations if unlock else self.operations.locked()
-            yield from replace_all(operations.until(deadline), found.values(), self._sources.may_reach)
-        for name, link in found.items():
-            for warning in link.warnings:
+            yield from expand_references(operations.until(deadline), found.values(), self._sources.may_reach)
+        for name, walk in found.items():
+            for warning in walk.warnings:
                 warn(warning, UnreadableWarning)
-            outcome = self._delivered(link.declaration, link.value, link.place, link.tried, link.failure)
+            outcome = self._build_outcome(walk.declaration, walk.value, walk.place, walk.tried, walk.failure)
             if outcome.status is ValueStatus.WOULD_GENERATE and mint:
-                may_set = self._sources.may_set(link.declaration)
-                outcome = (yield from self._minted(outcome)) if may_set else _not_allowed(outcome)
+                may_set = self._sources.may_set(walk.declaration)
+                outcome = (yield from self._generate(outcome)) if may_set else _reject_untrusted(outcome)
             outcomes[name] = outcome
         return outcomes
 
-    def _needed(self, wanted: Mapping[str, Declaration]) -> dict[str, Declaration]:
+    def _add_inputs(self, wanted: Mapping[str, Declaration]) -> dict[str, Declaration]:
         """These, and the inputs of composed values, in the order of the files."""
         declared = self.manifest.declarations
         names, waiting = set(wanted), list(wanted)
         while waiting:
-            compose = declared[waiting.pop()].said.get("compose")
+            compose = declared[waiting.pop()].table.get("compose")
             if compose is None:
                 continue
-            from .manifest.composing import inputs
+            from .manifest.composing import list_inputs
 
-            for name in inputs(compose):
+            for name in list_inputs(compose):
                 if name not in names:
                     names.add(name)
                     waiting.append(name)
         return {name: declaration for name, declaration in declared.items() if name in names}
 
-    def _delivered(
+    def _build_outcome(
         self,
         declaration: Declaration,
         value: Secret | None,
@@ -486,20 +486,20 @@ class Resolver:
             problem = failure.message if failure.is_protected else f"{place}: {failure}"
             return ValueOutcome(declaration, ValueStatus.FAILED, None, place, tried, problem, failure)
         if value is not None:
-            return self._checked(declaration, value, place, tried)
+            return self._validate(declaration, value, place, tried)
         default = declaration.default
         if default is not None and self.may_default(declaration):
-            return self._checked(declaration, Secret(default), "the default", tried, ValueStatus.DEFAULTED)
-        if self._sources.can_make(declaration):
+            return self._validate(declaration, Secret(default), "the default", tried, ValueStatus.DEFAULTED)
+        if self._sources.can_generate(declaration):
             return ValueOutcome(
                 declaration, ValueStatus.WOULD_GENERATE, None, None, tried, "it has not been generated yet"
             )
-        at_each_run = self._sources.at_each_run(declaration)
+        at_each_run = self._sources.find_per_run_status(declaration)
         if at_each_run is not None:
             return ValueOutcome(declaration, at_each_run, None, None, tried)
-        return self._missing(declaration, tried, None)
+        return self._report_missing(declaration, tried, None)
 
-    def _checked(
+    def _validate(
         self,
         declaration: Declaration,
         value: Secret,
@@ -510,15 +510,19 @@ class Resolver:
         is_extracted: bool = False,
     ) -> ValueOutcome:
         try:
-            if status is ValueStatus.RESOLVED and not is_extracted and not delivered.is_whole(declaration):
-                value = _replaced(value, delivered.extracted(declaration, _bytes(value)))
-            if not delivered.is_plain(declaration) or not _is_ordinary(value):
-                delivered.checked(declaration, _bytes(value))
+            if (
+                status is ValueStatus.RESOLVED
+                and not is_extracted
+                and not delivered.is_delivered_as_stored(declaration)
+            ):
+                value = _replace_value(value, delivered.extract_value(declaration, _copy_bytes(value)))
+            if not delivered.accepts_any_text(declaration) or not _is_plain_text(value):
+                delivered.validate_value(declaration, _copy_bytes(value))
                 if "jwt" in declaration.type:
                     from .requirement import warn_of_expiry
 
-                    warn_of_expiry(declaration.variable, _bytes(value).decode())
-        except InvalidError as error:
+                    warn_of_expiry(declaration.variable, _copy_bytes(value).decode())
+        except InvalidValueError as error:
             from .requirement import describe_invalid
 
             value.wipe()
@@ -529,19 +533,21 @@ class Resolver:
     def may_default(self, declaration: Declaration) -> bool:
         return not declaration.secret or _PROFILES_WITHOUT_DEFAULTS.isdisjoint(self.manifest.profiles)
 
-    def _missing(self, declaration: Declaration, tried: Sequence[SourceAttempt], problem: str | None) -> ValueOutcome:
+    def _report_missing(
+        self, declaration: Declaration, tried: Sequence[SourceAttempt], problem: str | None
+    ) -> ValueOutcome:
         status = ValueStatus.MISSING_REQUIRED if self.manifest.requires(declaration) else ValueStatus.MISSING_OPTIONAL
         return ValueOutcome(declaration, status, None, None, tried, problem)
 
-    def _minted(self, outcome: ValueOutcome) -> Flow[ValueOutcome]:
+    def _generate(self, outcome: ValueOutcome) -> Flow[ValueOutcome]:
         """Generate the value, and store it at once."""
         declaration = outcome.declaration
         try:
-            value, place = yield from self._sources.make(declaration)
+            value, place = yield from self._sources.generate(declaration)
         except FactoryWagerError as error:
             problem = f"could not generate a value: {error}"
             return ValueOutcome(declaration, ValueStatus.FAILED, None, None, outcome.tried, problem, error)
-        return self._checked(declaration, value, place, outcome.tried)
+        return self._validate(declaration, value, place, outcome.tried)
 
 
 def _warn_of_op(outcome: ValueOutcome, value: Secret) -> None:
@@ -558,23 +564,23 @@ def _warn_of_op(outcome: ValueOutcome, value: Secret) -> None:
     )
 
 
-def _may_refer(value: Secret) -> bool:
+def _has_reference(value: Secret) -> bool:
     """Whether a value contains a reference; no copy of it is made."""
     with value.bytes as view:
         return _REFERENCE.search(view) is not None
 
 
-def _bytes(value: Secret) -> bytes:
+def _copy_bytes(value: Secret) -> bytes:
     with value.bytes as view:
         return bytes(view)
 
 
-def _replaced(value: Secret, raw: bytes) -> Secret:
+def _replace_value(value: Secret, raw: bytes) -> Secret:
     value.wipe()
     return Secret(raw)
 
 
-def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
+def _reject_untrusted(outcome: ValueOutcome) -> ValueOutcome:
     """Return the failure for a dangerous variable, which only an allowed project may set."""
     if outcome.value is not None:
         outcome.value.wipe()
@@ -586,7 +592,7 @@ def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
     return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)
 
 
-def _is_ordinary(value: Secret) -> bool:
+def _is_plain_text(value: Secret) -> bool:
     """Whether it is text without a NUL; no copy of it is made."""
     with value.bytes as view:
         if _UNUSUAL.search(view) is None:  # ASCII needs no further expression, which saves 2% of `run`

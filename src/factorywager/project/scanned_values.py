@@ -16,37 +16,39 @@ from ..model.settings import FORWARDED, Settings, is_behind_broker
 from ..operations import Operations
 from ..scan.exclusions import ScanRules
 from ..scan.files import list_virtual_devices
-from ..scan.finding import Findings, Unsearched
+from ..scan.finding import Findings, UnsearchedPath
 from ..scan.other_values import OtherStore, OtherValues, describe_failure
 from ..scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
 from ..stores.team import place as team_place
 from ..stores.team.file import STORE
 from ..transports.files.descriptor import is_link
 from ..transports.repositories import list_search_path
-from .inventory import Inventory, Place, take_inventory
-from .location import LOCAL, NAME, PYPROJECT, may_have_project
+from .inventory import Inventory, ValueLocation, take_inventory
+from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
 from .needs.usage import has_manifest
-from .project import Project, load
+from .project import Project, load_project
 from .resolver import Resolver
 from .trust import Trust
 
-_NO_PROJECTS: Final = frozenset({".git", "node_modules", "site-packages"})
-_NOT_KEPT: Final = {"command": FROM_COMMAND, "prompt": "is typed at each run", "lease": "is a lease"}
+_SKIPPED_DIRECTORIES: Final = frozenset({".git", "node_modules", "site-packages"})
+_SKIP_REASONS: Final = {"command": FROM_COMMAND, "prompt": "is typed at each run", "lease": "is a lease"}
 
 
 def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequence[str]) -> Iterator[str]:
     """Yield the directories that may have a project: the nearest above each path, and all below it, unless excluded."""
     rules, virtual = ScanRules(exclude, rule_files, Findings()), list_virtual_devices()
     for path in filter(os.path.exists, paths):
-        if (nearest := _find_above(os.path.realpath(path), NAME, LOCAL, PYPROJECT)) is not None:
+        if (nearest := _find_above(os.path.realpath(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
-        rules.starts(path)
+        rules.set_root(path)
         for directory, below, files in os.walk(path):
-            rules.enters(directory, set(files))
+            rules.enter_directory(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)
-            kept = {name: os.path.join(directory, name) for name in sorted(below) if name not in _NO_PROJECTS}
-            below[:] = [name for name, inner in kept.items() if not is_link(inner) and not rules.leave_out(inner, True)]
+            kept = {name: os.path.join(directory, name) for name in sorted(below) if name not in _SKIPPED_DIRECTORIES}
+            below[:] = [
+                name for name, inner in kept.items() if not is_link(inner) and not rules.check_excluded(inner, True)
+            ]
             with suppress(OSError):
                 if below and os.stat(directory).st_dev in virtual:
                     below.clear()
@@ -75,9 +77,9 @@ def add_projects(
         except NotFoundError:
             continue
         except FactoryWagerError as error:
-            found.failures.append((None, Unsearched(f"the project in {directory}", describe_failure(error))))
+            found.failures.append((None, UnsearchedPath(f"the project in {directory}", describe_failure(error))))
             continue
-        team = team_place.name_store(project.directory)
+        team = team_place.format_store_name(project.directory)
         if (project.directory, team) in seen:
             continue
         resolver = Resolver(
@@ -98,17 +100,17 @@ def add_projects(
 
 def _load_project(directory: str, profiles: Sequence[str]) -> Project:
     try:
-        return load(directory, profiles, os.environ, __version__)
+        return load_project(directory, profiles, os.environ, __version__)
     except ArgumentValueError:  # the selected profile may be another project's
-        return load(directory, (), os.environ, __version__)
+        return load_project(directory, (), os.environ, __version__)
 
 
-def _add_place(found: OtherValues, inventory: Inventory, place: Place, team: str) -> Flow[None]:
+def _add_place(found: OtherValues, inventory: Inventory, place: ValueLocation, team: str) -> Flow[None]:
     if place.kind == "manifest" and place.error is not None:
-        found.failures.append((None, Unsearched(place.description, describe_failure(place.error))))
+        found.failures.append((None, UnsearchedPath(place.description, describe_failure(place.error))))
         return
     manifest, operations = place.resolver.manifest, place.operations
-    ref = place.ref or Ref(manifest.home_of(place.variable), place.declaration.entry)
+    ref = place.ref or Ref(manifest.find_home_service(place.variable), place.declaration.entry)
     found.variables.setdefault(ref, place.variable)
     if not place.declaration.secret or place.kind == "dotenv":
         return
@@ -120,14 +122,14 @@ def _add_place(found: OtherValues, inventory: Inventory, place: Place, team: str
             name = team if operations.name == STORE else "remote" if has_address else operations.name
             key = operations.store if has_address else name
             found.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
-    elif place.kind in _NOT_KEPT:
+    elif place.kind in _SKIP_REASONS:
         if place.is_used:
-            found.left_out.append(SkippedEntry(ref, _NOT_KEPT[place.kind], is_secret=place.kind == "command"))
+            found.left_out.append(SkippedEntry(ref, _SKIP_REASONS[place.kind], is_secret=place.kind == "command"))
     else:
         yield from _add_value(found, inventory, place, ref)
 
 
-def _add_value(found: OtherValues, inventory: Inventory, place: Place, ref: Ref) -> Flow[None]:
+def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, ref: Ref) -> Flow[None]:
     """Add a value that is not an entry of a store, or the reason why it cannot be read."""
     try:
         value = yield from _read_secret(inventory, place)
@@ -140,15 +142,15 @@ def _add_value(found: OtherValues, inventory: Inventory, place: Place, ref: Ref)
             found.left_out.append(SkippedEntry(ref, why, is_secret=True))
         else:
             name = place.description if place.source is None else f"the source {place.source.name}"
-            found.failures.append((ref, Unsearched(name, why)))
+            found.failures.append((ref, UnsearchedPath(name, why)))
         return
     if value is not None:
-        file = None if place.source is None else place.resolver.project.file_of(place.source.name)
+        file = None if place.source is None else place.resolver.project.locate_source_file(place.source.name)
         source = "remote" if place.kind == "store" else place.kind
         found.values.append(StoredValue((ref,), value, sources=(source,), file=file))
 
 
-def _read_secret(inventory: Inventory, place: Place) -> Flow[Secret | None]:
+def _read_secret(inventory: Inventory, place: ValueLocation) -> Flow[Secret | None]:
     """Read a value, unless it only repeats what the project's own files say, as `run` delivers it to a shell."""
     value = yield from inventory.read_value(place)
     if value is not None and SCHEME in value.reveal():
@@ -161,10 +163,10 @@ def _read_secret(inventory: Inventory, place: Place) -> Flow[Secret | None]:
     return None if value in public else value
 
 
-def _is_out_of_reach(inventory: Inventory, place: Place, error: FactoryWagerError) -> bool:
+def _is_out_of_reach(inventory: Inventory, place: ValueLocation, error: FactoryWagerError) -> bool:
     """Return whether a user can work without this place, so that its failure must not stop their commits."""
     first = inventory.resolvers[0]
     is_outsider = isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")
     is_other_profile = not set(place.resolver.manifest.profiles) <= set(first.manifest.profiles)
-    is_single = place.declaration.kept_as is not None
+    is_single = place.declaration.foreign_entry is not None
     return is_outsider or is_other_profile or is_single or first.operations.name == FORWARDED

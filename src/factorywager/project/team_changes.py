@@ -20,9 +20,9 @@ from ..stores.team import place
 from ..stores.team.file import FILE, STORE
 from . import current
 from .known_copies import mark_written
-from .leftovers import create_named_set
-from .naming import declared
-from .team_copies import Pair, TeamCopies, read_entries, wipe_entries
+from .leftovers import create_reported_set
+from .naming import find_named_declaration
+from .team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from .team_file import list_team_entries
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 _SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
 
 
-class OtherCopies:
+class TeamCopyUpdater:
     """Updates or reports the copies in the other store: the team file, or with ``--store team`` the user's.
 
     Attributes:
@@ -46,7 +46,7 @@ class OtherCopies:
         self._session = session
         self.in_team = session.settings.store == STORE
         settings = Settings.current() if self.in_team else session.settings
-        self._opened = session.another(settings.store if self.in_team else STORE)
+        self._opened = session.open_store(settings.store if self.in_team else STORE)
         own, team = (self._opened, session.operations) if self.in_team else (session.operations, self._opened)
         self._copies = copies = TeamCopies(manifest, own, team, settings.named_store)
         self._here, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
@@ -70,7 +70,7 @@ class OtherCopies:
         Args:
             changes: see `ChangeLog.entries`.
         """
-        changed: dict[bool, dict[Pair, bool]] = {False: {}, True: {}}  # by whether the team's entry changed
+        changed: dict[bool, dict[EntryPair, bool]] = {False: {}, True: {}}  # by whether the team's entry changed
         for (store, ref), is_deleted in changes.items():
             if (pair := self._find_pair(store, ref)) is not None:
                 changed[store == STORE][pair] = is_deleted
@@ -80,23 +80,23 @@ class OtherCopies:
         self._compare(own, in_team=False)
         self._compare({pair: gone for pair, gone in team.items() if pair not in own}, in_team=True)
 
-    def _find_pair(self, store: str, ref: Ref) -> Pair | None:
+    def _find_pair(self, store: str, ref: Ref) -> EntryPair | None:
         session, copies = self._session, self._copies
         if store == STORE:
             return copies.find_pair(ref, in_team=True)
         if store != copies.own.name:
             return None
-        if session.command in _SHORTCUTS and session.in_project and ref.service == session.shared:
+        if session.command in _SHORTCUTS and session.in_project and ref.service == session.shared_service:
             pair = copies.find_pair(Ref(session.service, ref.name), in_team=False)
             return pair and pair._replace(own=ref)
         return copies.find_pair(ref, in_team=False)
 
-    def _compare(self, pairs: Mapping[Pair, bool], *, in_team: bool) -> None:
+    def _compare(self, pairs: Mapping[EntryPair, bool], *, in_team: bool) -> None:
         """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
         session, copies = self._session, self._copies
         here, there = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
-        named = session.once(create_named_set)
+        named = session.get_cached(create_reported_set)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
         try:
@@ -124,20 +124,20 @@ class OtherCopies:
             if (there.name, refs[pair][1]) not in named:
                 session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
 
-    def _advise(self, pair: Pair, *, in_team: bool, deleted: bool) -> str:
+    def _advise(self, pair: EntryPair, *, in_team: bool, deleted: bool) -> str:
         copies = self._copies
         place = self._describe(copies.own if in_team else copies.team)
         has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
         commit = "" if in_team else " and commit the file"
         if deleted:
-            command = copies.spell_delete(pair, in_team=not in_team)
+            command = copies.format_delete_command(pair, in_team=not in_team)
             is_undo = self._session.command in ("import", "migrate")  # then the dotenv file has the value again
             use = "" if is_undo else ", so `fw run` will still use it"
             return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
         if in_team and self._session.run(copies.is_outdated(pair)):
             use = ""
-        command = copies.spell_copy(
+        command = copies.format_copy_command(
             pair, to_team=not in_team, is_protected=self._session.run(copies.is_protected(pair))
         )
         which = "the old" if self._session.dry_run else "a different"
@@ -148,7 +148,7 @@ class OtherCopies:
         return FILE if operations.name == STORE else f"your {operations.name} store"
 
     @contextmanager
-    def following(self) -> Iterator[None]:
+    def mirror_changes(self) -> Iterator[None]:
         """Give each copy the value that its entry gets in this block, if both had the same one before."""
         session = self._session
         found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
@@ -172,7 +172,7 @@ class OtherCopies:
             wipe_entries(before)
             wipe_entries(after)
 
-    def _update(self, pair: Pair, old: Secret | None, new: Secret) -> None:
+    def _update(self, pair: EntryPair, old: Secret | None, new: Secret) -> None:
         session, (ref, other) = self._session, self._split(pair)
         with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
             there = session.run(read_entries(self.operations, [other]))
@@ -188,27 +188,27 @@ class OtherCopies:
                     f"{self.place}.{'' if self.in_team else ' Commit the file to share the change.'}"
                 )
 
-    def _split(self, pair: Pair) -> tuple[Ref, Ref]:
+    def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""
         return (pair.team, pair.own) if self.in_team else (pair.own, pair.team)
 
 
-def find_other_copies(session: Session) -> OtherCopies | None:
+def find_other_copies(session: Session) -> TeamCopyUpdater | None:
     """The other copies; ``None`` unless the project reads a team file, and the user has a store besides it."""
-    return session.once(_open_other_copies)
+    return session.get_cached(_open_other_copies)
 
 
-def _open_other_copies(session: Session) -> OtherCopies | None:
+def _open_other_copies(session: Session) -> TeamCopyUpdater | None:
     manifest = current.team_manifest(session) if session.may_have_copies else None
     if manifest is None or not os.path.lexists(place.find("")):
         return None
     own_store = (Settings.current() if session.settings.store == STORE else session.settings).store
-    return None if own_store.partition("://")[0] == STORE else OtherCopies(session, manifest)
+    return None if own_store.partition("://")[0] == STORE else TeamCopyUpdater(session, manifest)
 
 
 def choose_session(session: Session, name: str) -> Session:
     """A session on the team file if only that has the variable, and the user has named no store; else this one."""
-    declaration = declared(session, name)
+    declaration = find_named_declaration(session, name)
     if declaration is None or session.options.store is not None or find_other_copies(session) is None:
         return session
     from .inventory import take_inventory
@@ -219,10 +219,10 @@ def choose_session(session: Session, name: str) -> Session:
     if STORE not in kinds or "store" in kinds:
         return session
     session.output.note(f"{declaration.variable} is stored in {FILE}. Commit that file after it changes.")
-    return session.once(_open_team_session)
+    return session.get_cached(_open_team_session)
 
 
 def _open_team_session(session: Session) -> Session:
     options = copy.copy(session.options)
     options.store = STORE
-    return type(session)(session.command, options, session.output, alone=session.alone)
+    return type(session)(session.command, options, session.output, alone=session.ends_process)

@@ -12,10 +12,10 @@ from typing import Final, NamedTuple, TypeAlias
 from ..errors import FactoryWagerError
 from ..flow import Flow
 from ..model import Ref, Secret
-from ..model.ref import typed
-from ..model.reference import written
+from ..model.ref import format_ref_arguments
+from ..model.reference import format_reference
 from ..model.settings import Settings
-from ..model.several import Several
+from ..model.several import PartialValues
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import FILE, STORE
@@ -28,7 +28,7 @@ _REASON: Final = "compared with the team file"
 _Dates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's were last changed
 
 
-class Pair(NamedTuple):
+class EntryPair(NamedTuple):
     """The two entries of one secret.
 
     Attributes:
@@ -40,7 +40,7 @@ class Pair(NamedTuple):
     team: Ref
 
 
-class Difference(NamedTuple):
+class TeamDifference(NamedTuple):
     """A secret whose two entries have different values.
 
     Attributes:
@@ -48,7 +48,7 @@ class Difference(NamedTuple):
         is_outdated: whether the user's entry is an unchanged copy of an earlier value of the team's, which replaces it.
     """
 
-    pair: Pair
+    pair: EntryPair
     detail: str
     is_outdated: bool = False
 
@@ -68,24 +68,28 @@ class TeamCopies:
         self.own, self.team = (each.declared().unprompted().internally(_REASON) for each in (own, team))
         self.own.interactive = self.team.interactive = False
 
-    def list_pairs(self, declaration: Declaration) -> list[Pair]:
+    def list_pairs(self, declaration: Declaration) -> list[EntryPair]:
         """The entries that may hold a variable, strongest first; none unless its chain has both stores."""
-        if declaration.kept_as is not None or declaration.compose is not None:
+        if declaration.foreign_entry is not None or declaration.compose is not None:
             return []
         own, team = (self._list_refs(declaration, kind) for kind in ("store", STORE))
         if own and team and len(own) != len(team):  # one source names a single service, whatever the profile
             own, team = (own, [*team] * len(own)) if len(team) == 1 else ([*own] * len(team), team)
         return [
-            Pair(declaration.variable, ref, shared[0]) for refs, shared in zip(own, team, strict=False) for ref in refs
+            EntryPair(declaration.variable, ref, shared[0])
+            for refs, shared in zip(own, team, strict=False)
+            for ref in refs
         ]
 
-    def find_pair(self, ref: Ref, *, in_team: bool) -> Pair | None:
+    def find_pair(self, ref: Ref, *, in_team: bool) -> EntryPair | None:
         """The pair of an entry; ``None`` if the entry is not the project's, or its variable is not shared."""
         if (pair := self._pairs.get((in_team, ref))) is not None or ref.name in self._unshared:
             return pair
-        return Pair(ref.name, ref, ref) if ref.service in self._manifest.services else None  # `sync` copies these too
+        return (
+            EntryPair(ref.name, ref, ref) if ref.service in self._manifest.services else None
+        )  # `sync` copies these too
 
-    def find_differences(self, declarations: Iterable[Declaration]) -> Flow[list[Difference]]:
+    def find_differences(self, declarations: Iterable[Declaration]) -> Flow[list[TeamDifference]]:
         """The variables whose value in the user's store is not the team's.
 
         Raises:
@@ -118,44 +122,48 @@ class TeamCopies:
                 found.append(self._describe(pair, dates[pair], is_protected=is_protected, is_sure=pair in same))
         return found
 
-    def record_copies(self, pairs: Collection[Pair]) -> Flow[None]:
+    def record_copies(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that both entries of these pairs have the same value."""
         if not self.own.caller.rehearsing:
             for pair, (own, team) in (yield from self._read_dates(pairs)).items():
                 if own is not None and team is not None:
                     known_copies.record_copy(self.own.name, pair.own, own, team)
 
-    def find_changes(self, pairs: Collection[Pair]) -> Flow[dict[Pair, known_copies.Changed]]:
+    def find_changes(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, known_copies.ChangedSide]]:
         """Which entry of each pair has changed since both were equal; no value is read."""
         return {pair: self._find_changed(pair, dates) for pair, dates in (yield from self._read_dates(pairs)).items()}
 
-    def is_outdated(self, pair: Pair) -> Flow[bool]:
-        """See `Difference.is_outdated`."""
+    def is_outdated(self, pair: EntryPair) -> Flow[bool]:
+        """See `TeamDifference.is_outdated`."""
         dates = (yield from self._read_dates([pair]))[pair]
         return None not in dates and self._find_changed(pair, dates) == "team"
 
-    def is_protected(self, pair: Pair) -> Flow[bool]:
+    def is_protected(self, pair: EntryPair) -> Flow[bool]:
         """Whether the user's entry is protected."""
         return bool((yield from self.own.find_protected(pair.own.service, [pair.own.name])))
 
-    def spell_copy(self, pair: Pair, *, to_team: bool, is_protected: bool = False) -> str:
+    def format_copy_command(self, pair: EntryPair, *, to_team: bool, is_protected: bool = False) -> str:
         """The commands that give one entry the value of the other; a team file takes no protected value."""
         own = quote_argument(self._own_store or self.own.name)
         if to_team:
-            source, target, stores = pair.own, pair.team, f"{self._spell_own()}--to-store {STORE}"
+            source, target, stores = pair.own, pair.team, f"{self._format_store_option()}--to-store {STORE}"
         else:
             source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
-        renamed = "" if source == target else f" {quote_argument(written(target))}"
-        first = f"`fw protect --undo {self._spell_own()}{typed(source)}`, then " if to_team and is_protected else ""
-        return f"{first}`fw copy {stores} --yes {typed(source)}{renamed}`"
+        renamed = "" if source == target else f" {quote_argument(format_reference(target))}"
+        first = (
+            f"`fw protect --undo {self._format_store_option()}{format_ref_arguments(source)}`, then "
+            if to_team and is_protected
+            else ""
+        )
+        return f"{first}`fw copy {stores} --yes {format_ref_arguments(source)}{renamed}`"
 
-    def spell_delete(self, pair: Pair, *, in_team: bool) -> str:
+    def format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
         """The command that deletes one of the entries."""
-        store = f"--store {STORE} " if in_team else self._spell_own()
-        return f"`fw delete {store}{typed(pair.team if in_team else pair.own)}`"
+        store = f"--store {STORE} " if in_team else self._format_store_option()
+        return f"`fw delete {store}{format_ref_arguments(pair.team if in_team else pair.own)}`"
 
     @cached_property
-    def _pairs(self) -> dict[tuple[bool, Ref], Pair]:
+    def _pairs(self) -> dict[tuple[bool, Ref], EntryPair]:
         """The pairs of all variables, by each of their entries and whether that is the team's."""
         pairs = [pair for each in self._manifest.declarations.values() for pair in self.list_pairs(each)]
         return {key: pair for pair in reversed(pairs) for key in ((False, pair.own), (True, pair.team))}
@@ -164,20 +172,20 @@ class TeamCopies:
     def _unshared(self) -> set[str]:
         return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
 
-    def _spell_own(self) -> str:
+    def _format_store_option(self) -> str:
         is_usual = self._own_store == Settings.current().named_store
         return "" if is_usual else f"--store {quote_argument(self._own_store or self.own.name)} "
 
     def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Sequence[Ref]]:
         """For each service of a source, the entry in its spellings."""
         for link in declaration.chain:
-            said = self._manifest.sources[link.source]
-            if said["kind"] == kind:
-                source = StoreSource(link.source, self.own, self._manifest, said.get("service"), lambda _: False)
-                return [list(refs) for _, refs in groupby(source.refs(declaration), lambda ref: ref.service)]
+            source_keys = self._manifest.sources[link.source]
+            if source_keys["kind"] == kind:
+                source = StoreSource(link.source, self.own, self._manifest, source_keys.get("service"), lambda _: False)
+                return [list(refs) for _, refs in groupby(source.list_refs(declaration), lambda ref: ref.service)]
         return ()
 
-    def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, _Dates]]:
+    def _read_dates(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, _Dates]]:
         own: dict[Ref, datetime] = {}
         team: dict[Ref, datetime] = {}
         for dates, operations, services in (
@@ -190,31 +198,31 @@ class TeamCopies:
                     dates |= {Ref(service, info.name): info.modified for info in infos if info.modified is not None}
         return {pair: (own.get(pair.own), team.get(pair.team)) for pair in pairs}
 
-    def _find_changed(self, pair: Pair, dates: _Dates) -> known_copies.Changed:
-        return known_copies.find_changed(self.own.name, pair.own, *dates)
+    def _find_changed(self, pair: EntryPair, dates: _Dates) -> known_copies.ChangedSide:
+        return known_copies.find_changed_side(self.own.name, pair.own, *dates)
 
-    def _describe(self, pair: Pair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> Difference:
+    def _describe(self, pair: EntryPair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> TeamDifference:
         """The command that spreads the newer value comes first."""
         subject = f"{pair.name} in your {self.own.name} store"
         if None not in dates and self._find_changed(pair, dates) == "team":
-            update = f"to update your copy, run {self.spell_copy(pair, to_team=False)}"
-            return Difference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
+            update = f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"
+            return TeamDifference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
         ways = [
-            f"to use the team's value, run {self.spell_copy(pair, to_team=False)}",
-            f"to share yours, run {self.spell_copy(pair, to_team=True, is_protected=is_protected)}",
+            f"to use the team's value, run {self.format_copy_command(pair, to_team=False)}",
+            f"to share yours, run {self.format_copy_command(pair, to_team=True, is_protected=is_protected)}",
         ]
         (own, team), newer = dates, ""
         if own is not None and team is not None:
             newer, ways = (" (yours is newer)", ways[::-1]) if own > team else (" (the team's is newer)", ways)
         differs = "differs" if is_sure else "is protected, and may differ"
-        return Difference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(ways)}")
+        return TeamDifference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(ways)}")
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:
     """The values of those entries that exist; ``None`` for one that is damaged, locked or has a merge conflict."""
     found: dict[Ref, Secret | None] = {}
     for service, names in _group_by_service(refs):
-        values: Several[Secret] = yield from operations.get_readable(service, names)
+        values: PartialValues[Secret] = yield from operations.get_readable(service, names)
         found |= {Ref(service, name): value for name, value in values.items()}
         found |= {Ref(service, name): None for name in values.unreadable}
     return found

@@ -9,33 +9,34 @@ from typing import Final
 from ..errors import ConflictError, FactoryWagerError
 from ..model import Ref
 from ..stores.team import place
-from ..stores.team.file import FILE, STORE, decode
+from ..stores.team.file import FILE, STORE, decode_team_file
 from .manifest.compiled import Manifest
-from .manifest.team_source import CHAIN, SOURCE, with_team
-from .manifest.writing import UnwritableError, value
-from .manifest_file import manifest_in
+from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
+from .manifest.writing import UneditableManifestError, format_toml_value
+from .manifest_file import find_manifest_in
 
-BY_HAND: Final = (
-    f'add [sources.{SOURCE}] with `kind = "{STORE}"` to the manifest, and set `chain = {value(CHAIN)}` under [defaults]'
+MANUAL_SETUP_HINT: Final = (
+    f'add [sources.{TEAM_SOURCE}] with `kind = "{STORE}"` to the manifest, '
+    f"and set `chain = {format_toml_value(TEAM_CHAIN)}` under [defaults]"
 )
 
 
-def connect(directory: str, *, rehearse: bool = False) -> str:
+def connect_team_file(directory: str, *, rehearse: bool = False) -> str:
     """Make a directory's manifest read the team file there, and return the changed file's name.
 
     Raises:
         ConflictError: the directory has no manifest, or one to which nothing can be added.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
     """
-    file = manifest_in(directory)
+    file = find_manifest_in(directory)
     if file is None:
-        raise ConflictError(f"no manifest found in the directory of {FILE}", hint=BY_HAND)
+        raise ConflictError(f"no manifest found in the directory of {FILE}", hint=MANUAL_SETUP_HINT)
     try:
-        text = with_team(file.text, file.below)
-    except (UnwritableError, ValueError) as error:
-        raise ConflictError(f"{file.shown}: {error}", hint=BY_HAND) from None
-    file.changed(text).write(rehearse=rehearse)
-    return file.shown
+        text = add_team_source(file.text, file.below)
+    except (UneditableManifestError, ValueError) as error:
+        raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
+    file.plan_change(text).write(rehearse=rehearse)
+    return file.display_path
 
 
 def list_team_entries() -> list[Ref]:
@@ -44,18 +45,18 @@ def list_team_entries() -> list[Ref]:
     if not os.path.lexists(path):
         return []
     try:
-        lines = decode(place.read(path)).lines
+        lines = decode_team_file(place.read(path)).lines
     except FactoryWagerError:
         return []  # `team list` reports it
     return [Ref(*names) for names, each in lines.items() if len(names) == 2 and not all(line.gone for line in each)]
 
 
-def in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
+def find_in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
     """The variables among these that the nearest team file has."""
-    there = set(list_team_entries())
+    entries = set(list_team_entries())
     declared = manifest.declarations
     return [
         name
         for name in names
-        if any((service, declared[name].entry) in there for service in manifest.services_of(name))
+        if any((service, declared[name].entry) in entries for service in manifest.services_of(name))
     ]

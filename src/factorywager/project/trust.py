@@ -19,23 +19,23 @@ from ..model.settings import is_sandboxed
 from ..model.stored_format import StoredFormat
 from ..transports.files.private import make_directory, remove
 from ..transports.files.reading import read_owned
-from ..transports.files.writing import write_over
+from ..transports.files.writing import write_atomically
 from .project import Project
 
 FORMAT: Final = StoredFormat("this project's `fw allow` record", 1)
 
-_LONGEST: Final = 1 << 16  # bytes of one project's record
-_MOST: Final = 512  # apps of a monorepo, profiles, or states between which a user goes back and forth
+_MAX_BYTES: Final = 1 << 16  # bytes of one project's record
+_MAX_DIGESTS: Final = 512  # apps of a monorepo, profiles, or states between which a user goes back and forth
 
 
-def damaged(environment: Mapping[str, str] = os.environ) -> list[str]:
+def list_damaged_records(environment: Mapping[str, str] = os.environ) -> list[str]:
     """The paths of records that cannot be read; their projects count as not allowed."""
     state = state_directory(environment)
     found = []
     for folder, _, names in os.walk(os.path.join(state or "", "allowed")) if state else ():
         for path in sorted(os.path.join(folder, name) for name in names):
             try:
-                whole = {"root", "digests"} <= read((read_owned(path, _LONGEST) or b"").decode()).keys()
+                whole = {"root", "digests"} <= read((read_owned(path, _MAX_BYTES) or b"").decode()).keys()
             except (ValueError, AttributeError):
                 whole = False
             if not whole:
@@ -62,7 +62,7 @@ class Trust:
             UnavailableError: a later version wrote the record.
         """
         # The sandbox hides the records. A manifest can do no more there than the command that it runs.
-        return project.digest in self._digests(project) or is_sandboxed()
+        return project.digest in self._read_digests(project) or is_sandboxed()
 
     def is_shell_allowed(self, project: Project) -> bool:
         """Whether this user wants all of the project's variables in the shell, whenever the project is allowed."""
@@ -78,29 +78,33 @@ class Trust:
             UnavailableError: this user has no home directory, or a later version wrote the record.
             AccessDeniedError, StorageFullError, PlatformError: the record cannot be written.
         """
-        digests = self._digests(project)
+        digests = self._read_digests(project)
         is_new = project.digest not in digests
         digests = [each for each in digests if each != project.digest]  # the latest is last; see `read_history`
-        path = self.record(project)
+        path = self.locate_record(project)
         if path is None:
             raise UnavailableError("cannot save the permission: no home directory found")
         make_directory(os.path.dirname(path))
         from json import dumps
 
-        record = {"format": FORMAT.number, "root": project.root, "digests": [*digests[1 - _MOST :], project.digest]}
+        record = {
+            "format": FORMAT.number,
+            "root": project.root,
+            "digests": [*digests[1 - _MAX_DIGESTS :], project.digest],
+        }
         if shell or self.is_shell_allowed(project):
             record["shell"] = True
-        write_over(path, dumps(record).encode(), 0o600)
+        write_atomically(path, dumps(record).encode(), 0o600)
         return is_new
 
     def read_history(self, project: Project) -> tuple[int, list[str]]:
         """Return a number that changes with each `allow`, and the allowed states, the latest last."""
-        path = self.record(project)
-        return (os.stat(path).st_mtime_ns if path and self.has_record(project) else 0), self._digests(project)
+        path = self.locate_record(project)
+        return (os.stat(path).st_mtime_ns if path and self.has_record(project) else 0), self._read_digests(project)
 
     def has_record(self, project: Project) -> bool:
         """Whether this user has ever allowed a state of the project."""
-        path = self.record(project)
+        path = self.locate_record(project)
         return path is not None and os.path.lexists(path)
 
     def deny(self, project: Project) -> bool:
@@ -109,7 +113,7 @@ class Trust:
         Raises:
             AccessDeniedError, PlatformError: the record cannot be removed.
         """
-        path = self.record(project)
+        path = self.locate_record(project)
         if path is None or not self.has_record(project):
             return False
         remove(path)
@@ -125,7 +129,7 @@ class Trust:
         if not self.is_allowed(project):
             before = (
                 "the manifest has changed since you trusted it"
-                if self._digests(project)
+                if self._read_digests(project)
                 else "this project is not trusted yet"
             )
             where = f" on the branch {project.branch}" if project.branch else ""
@@ -134,21 +138,21 @@ class Trust:
                 hint=f"review the manifest{where}, then run `fw allow`",
             )
 
-    def _digests(self, project: Project) -> list[str]:
+    def _read_digests(self, project: Project) -> list[str]:
         digests = self._read(project).get("digests")
         return [each for each in digests if isinstance(each, str)] if isinstance(digests, list) else []
 
     def _read(self, project: Project) -> dict[str, Any]:
-        path = self.record(project)
-        raw = None if path is None else read_owned(path, _LONGEST)
+        path = self.locate_record(project)
+        raw = None if path is None else read_owned(path, _MAX_BYTES)
         try:
             record: Any = read((raw or b"{}").decode())
-            FORMAT.checked(record.get("format"))
+            FORMAT.check_version(record.get("format"))
             return record if record["root"] == project.root else {}
         except (ValueError, KeyError, TypeError, AttributeError, CorruptError):
             return {}  # damaged: nothing counts as allowed
 
-    def record(self, project: Project) -> str | None:
+    def locate_record(self, project: Project) -> str | None:
         """The path of the record; ``None`` if this user has no home directory."""
         if self._state is None:
             return None

@@ -17,20 +17,20 @@ from .. import errors
 from ..errors import CorruptError, DeadlineError, FactoryWagerError, TooLongError
 from ..flow import Deadline, Flow
 from ..formats import keepass
-from ..formats.found import Found, ValueOrigin
+from ..formats.found import FoundValue, ValueOrigin
 from ..model import Secret
-from ..transports.libc import leave_no_dump
-from ..transports.processes import IMPORT_PATH, Command, Run, python
+from ..transports.libc import disable_core_dumps
+from ..transports.processes import IMPORT_PATH, Command, RunProcess, python_argv
 
-_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key takes; a file has 16 MiB at most
-_LONGEST: Final = 64 << 20  # bytes of values
-_CODE: Final = (
+_EXTRA_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key takes; a file has 16 MiB at most
+_MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of values
+_CHILD_CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); import factorywager; del sys.path[0]; "
     "from factorywager.project.unlocking import answer; answer()"
 )
 
 
-def unlocked(raw: bytes, file: str, password: Secret, deadline: Deadline) -> Flow[Sequence[Found]]:
+def read_keepass(raw: bytes, file: str, password: Secret, deadline: Deadline) -> Flow[Sequence[FoundValue]]:
     """The values of a KeePass database; see `keepass.unlock`.  The password is wiped.
 
     Raises:
@@ -38,23 +38,23 @@ def unlocked(raw: bytes, file: str, password: Secret, deadline: Deadline) -> Flo
         DeadlineError: it was not open in time.
     """
     with password.lease() as view:
-        question = json.dumps({"file": file, "password": str(view, "utf-8"), "raw": b64encode(raw).decode()})
+        request = json.dumps({"file": file, "password": str(view, "utf-8"), "raw": b64encode(raw).decode()})
     environment = {name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ}
-    command = Command(python("-c", _CODE, IMPORT_PATH), environment)
+    command = Command(python_argv("-c", _CHILD_CODE, IMPORT_PATH), environment)
     try:
-        done = yield Run(command, deadline, given=question.encode(), longest=_LONGEST)
+        result = yield RunProcess(command, deadline, given=request.encode(), longest=_MAX_OUTPUT_BYTES)
     except DeadlineError:
         raise deadline.error(f"could not open the KeePass database {file}") from None
-    if done.status:
+    if result.status:
         raise TooLongError(f"cannot open the KeePass database {file}: it needs too much memory")
-    return _understood(json.loads(done.output), file)
+    return _parse_response(json.loads(result.output), file)
 
 
-def _understood(said: object, file: str) -> Sequence[Found]:
-    match said:
+def _parse_response(response: object, file: str) -> Sequence[FoundValue]:
+    match response:
         case {"found": list(rows)}:
             return [
-                Found(key, value, remarks=tuple(remarks), secret=secret, origin=origin and ValueOrigin(*origin))
+                FoundValue(key, value, remarks=tuple(remarks), secret=secret, origin=origin and ValueOrigin(*origin))
                 for key, value, remarks, secret, origin in rows
             ]
         case {"error": str(kind), "message": str(message), "hint": str() | None as hint}:
@@ -64,20 +64,20 @@ def _understood(said: object, file: str) -> Sequence[Found]:
 
 def answer() -> None:
     """Open the database on standard input, and print its values or the error; runs in the separate process."""
-    leave_no_dump()
-    asked = json.load(sys.stdin)
-    said: dict[str, object]
+    disable_core_dumps()
+    request = json.load(sys.stdin)
+    response: dict[str, object]
     try:
-        found = keepass.unlock(b64decode(asked["raw"]), asked["file"], asked["password"], expect=_limit_memory)
-        said = {"found": [(each.key, each.value, each.remarks, each.secret, each.origin) for each in found]}
+        found = keepass.unlock(b64decode(request["raw"]), request["file"], request["password"], expect=_limit_memory)
+        response = {"found": [(each.key, each.value, each.remarks, each.secret, each.origin) for each in found]}
     except FactoryWagerError as error:
-        said = {"error": type(error).__name__, "message": error.message, "hint": error.hint}
-    sys.stdout.write(json.dumps(said))
+        response = {"error": type(error).__name__, "message": error.message, "hint": error.hint}
+    sys.stdout.write(json.dumps(response))
 
 
-def _limit_memory(stretching: int) -> None:
+def _limit_memory(kdf_memory: int) -> None:
     if sys.platform == "linux":
         import resource
 
-        most = stretching + _MEMORY
+        most = kdf_memory + _EXTRA_MEMORY
         resource.setrlimit(resource.RLIMIT_DATA, (most, most))

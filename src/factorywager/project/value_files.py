@@ -10,21 +10,23 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..errors import CorruptError, NotFoundError
 from ..flow import Deadline, Flow, Work
 from ..formats import keepass, registry, sops
-from ..formats.found import Found
-from ..formats.recognition import recognized
+from ..formats.found import FoundValue
+from ..formats.recognition import detect_format
 from ..model import Secret
-from ..transports.files.descriptor import Failures
-from ..transports.files.reading import STDIN, FileKind, named, read_named, reading_named
+from ..transports.files.descriptor import FileErrors
+from ..transports.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
 
 if TYPE_CHECKING:
     from ..formats.found import Format
 
-LONGEST: Final = 16 << 20  # bytes; a longer file is not one of credentials
+MAX_FILE_BYTES: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
-_FAILURES: Final = Failures(
+_FAILURES: Final = FileErrors(
     hints={NotFoundError: "check the path, or run `fw migrate --from-env` to read environment variables instead"}
 )
-KIND: Final = FileKind("a credentials file", LONGEST, _FAILURES, "specify a file that contains variables, such as .env")
+KIND: Final = FileKind(
+    "a credentials file", MAX_FILE_BYTES, _FAILURES, "specify a file that contains variables, such as .env"
+)
 
 
 class ValueFile(NamedTuple):
@@ -42,7 +44,7 @@ class ValueFile(NamedTuple):
     path: str | None
     format: Format | None
     raw: bytes
-    found: Sequence[Found]
+    found: Sequence[FoundValue]
 
     def __repr__(self) -> str:
         return f"ValueFile({self.given!r})"
@@ -52,12 +54,12 @@ class ValueFile(NamedTuple):
         """Whether it is a sops file."""
         return sops.detect_type(self.raw) is not None
 
-    def by_key(self) -> dict[str, Found]:
+    def by_key(self) -> dict[str, FoundValue]:
         """The values by their names in the file; every call makes a new dict."""
         return {found.key: found for found in self.found}
 
 
-def read(
+def read_value_file(
     given: str,
     format_name: str | None,
     deadline: Deadline,
@@ -69,60 +71,63 @@ def read(
     Args:
         format_name: of the file; ``None`` to recognize it by its name and content.
         password: asks for the password of a KeePass database with this name; ``None`` if there can be no prompt.
-        columns: the columns or fields that have secrets, as the user names them; see `registry.chosen`.
+        columns: the columns or fields that have secrets, as the user names them; see `registry.with_secret_fields`.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError: it cannot be opened or read.
         AuthenticationError: it needs a password, or a different one.
         ArgumentValueError: it is a directory or a device, there is no such format, or none is recognized.
-        TooLongError: it is longer than `LONGEST`.
+        TooLongError: it is longer than `MAX_FILE_BYTES`.
         CorruptError: it is not of its format.
         DeadlineError: it is a pipe, and its writer did not finish.
     """
     wanted = registry.by_name(format_name) if format_name else None  # before anything is read
 
     def work() -> tuple[str | None, bytes]:
-        raw, regular = read_named(given, KIND, deadline)
+        raw, regular = read_user_file(given, KIND, deadline)
         return (os.path.realpath(given) if regular and given != STDIN else None), raw
 
     path, raw = yield Work(work, deadline)
-    title = named(given)
+    title = describe_path(given)
     if (encrypted := sops.detect_type(raw)) is not None:
         kind = registry.by_name(encrypted)
         try:
             return ValueFile(title, path, kind, raw, kind.read(raw, title, os.environ))
         except CorruptError:  # sops accepts lines that other parsers reject; see `project.decrypting`
             return ValueFile(title, path, kind, raw, ())
-    kind = registry.chosen(wanted or recognized(raw, title), columns)
+    kind = registry.with_secret_fields(wanted or detect_format(raw, title), columns)
     if password is not None and kind.name == keepass.name and keepass.is_database(raw):
-        from .unlocking import unlocked
+        from .unlocking import read_keepass
 
         asked = password(title)
         # the time that a person took to type it does not count
-        return ValueFile(title, path, kind, raw, (yield from unlocked(raw, title, asked, Deadline(deadline.seconds))))
-    founds = kind.read(raw, title, os.environ)
+        return ValueFile(
+            title, path, kind, raw, (yield from read_keepass(raw, title, asked, Deadline(deadline.seconds)))
+        )
+    values = kind.read(raw, title, os.environ)
     if path is None and kind.name == "dotenv":
-        founds = sops.flag_ambiguous(raw, founds)
-    return ValueFile(title, path, kind, raw, founds)
+        values = sops.flag_ambiguous(raw, values)
+    return ValueFile(title, path, kind, raw, values)
 
 
-def raw(given: str, deadline: Deadline) -> Flow[bytes]:
+def read_raw(given: str, deadline: Deadline) -> Flow[bytes]:
     """The bytes of a file that holds no values, such as a program.
 
     Raises:
-        NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError, TooLongError, DeadlineError: see `read`.
+        NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError, TooLongError, DeadlineError: see
+        `read_value_file`.
     """
-    return (yield from reading_named(given, KIND, deadline)).raw
+    return (yield from read_user_file_flow(given, KIND, deadline)).raw
 
 
-def parsed(raw: bytes, given: str, environment: Mapping[str, str]) -> ValueFile:
+def parse_value_file(raw: bytes, given: str, environment: Mapping[str, str]) -> ValueFile:
     """A file of values from its bytes, which cannot be changed.
 
     Args:
         given: its name.
         environment: the variables for ``${NAME}``.
     """
-    kind = recognized(raw, given)
+    kind = detect_format(raw, given)
     return ValueFile(given, None, kind, raw, kind.read(raw, given, environment))
 
 
@@ -133,4 +138,4 @@ def from_environment() -> ValueFile:
         from ..transports.windows_environment import restore_case
 
         variables = restore_case(variables)
-    return ValueFile(None, None, None, b"", [Found(key, value) for key, value in variables.items()])
+    return ValueFile(None, None, None, b"", [FoundValue(key, value) for key, value in variables.items()])

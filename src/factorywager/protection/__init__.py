@@ -19,7 +19,8 @@ Other code uses these methods of `Operations`:
 - ``encrypt(ref, value)``, ``decrypt(ref, stored)``: convert to and from the stored form without reading or writing it.
 - ``is_same(ref, stored, value)``: verifies a write without a prompt; `operations.checked` uses it.
 
-Results of ``administer`` are decrypted only if they are a `Secret` or a `Several`, and its writes are not encrypted.
+Results of ``administer`` are decrypted only if they are a `Secret` or a `PartialValues`, and its writes are not
+encrypted.
 
 A command opts in with ``session.allow_protected(refs, program=...)``, which calls no store. The first protected value
 that it then reads causes one prompt, which names every protected entry among ``refs``. Tests use

@@ -12,7 +12,7 @@ from hashlib import sha256
 from typing import Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError
-from ..formats.age.file import decrypt, encrypt, stanzas
+from ..formats.age.file import decrypt, encrypt, parse_header
 from ..formats.age.keys import PrivateKey, PublicKey, Stanza
 from ..model import Ref, Secret
 from ..model.secret import PROTECTED_PREFIX
@@ -59,12 +59,12 @@ class Envelope(NamedTuple):
         """
         with stored.bytes as view:
             number, _, text = bytes(view[len(PROTECTED_PREFIX) :]).partition(b":")
-        FORMAT.checked(number[:9].decode("ascii", "replace"))
+        FORMAT.check_version(number[:9].decode("ascii", "replace"))
         try:
             file = b64decode(text, validate=True)
-            (key_id,) = (each.arguments[-1] for each in stanzas(file)[0] if each.arguments[0] == _KEY_STANZA)
+            (key_id,) = (each.arguments[-1] for each in parse_header(file)[0] if each.arguments[0] == _KEY_STANZA)
         except (ValueError, CorruptError):
-            raise _damaged() from None
+            raise _make_damaged_error() from None
         return cls(key_id, file)
 
     def decrypt(self, key: PrivateKey, ref: Ref) -> Secret:
@@ -76,7 +76,7 @@ class Envelope(NamedTuple):
             owner, _, value = decrypt(self.file, [key]).partition(b"\n")
             is_own = json.loads(owner) == [*ref]
         except (ValueError, AuthenticationError, CorruptError):
-            raise _damaged() from None
+            raise _make_damaged_error() from None
         if not is_own:
             raise CorruptError(
                 "the protected value was encrypted for another secret",
@@ -85,5 +85,5 @@ class Envelope(NamedTuple):
         return Secret(value)
 
 
-def _damaged() -> CorruptError:
+def _make_damaged_error() -> CorruptError:
     return CorruptError("the protected value is damaged", hint=_HINT)

@@ -27,13 +27,13 @@ from ..formats.age.recipients import has_private_key, is_public_key, parse_recip
 from ..formats.age.tagged import TaggedKey
 from ..stores.vault.passphrase_file import reveal_forms
 from ..transports.age_plugin import AgePlugin
-from ..transports.files.reading import FileKind, read_named
+from ..transports.files.reading import FileKind, read_user_file
 
 if TYPE_CHECKING:
-    from .prompts import Person
+    from .prompts import UserPrompter
 
 _KIND: Final = FileKind("an identity file", 1 << 18)
-_READING: Final = 10.0  # seconds
+_READ_TIMEOUT: Final = 10.0  # seconds
 
 
 class KeyFile(NamedTuple):
@@ -50,7 +50,7 @@ class KeyFile(NamedTuple):
     wrapped: bytes
 
 
-def wrap_to_key_file(key: bytes, path: str, person: Person, warn: Callable[[str], None]) -> KeyFile:
+def wrap_to_key_file(key: bytes, path: str, person: UserPrompter, warn: Callable[[str], None]) -> KeyFile:
     """Encrypt ``key`` to the first identity in a file, and prove that the identity opens it again.
 
     Args:
@@ -91,13 +91,13 @@ def wrap_to_key_file(key: bytes, path: str, person: Person, warn: Callable[[str]
     return KeyFile(path, program, wrapped)
 
 
-def unwrap_with_key_file(way: KeyFile, person: Person) -> bytes:
+def unwrap_with_key_file(way: KeyFile, person: UserPrompter) -> bytes:
     """Return the key that `wrap_to_key_file` encrypted.
 
     Raises:
         UnavailableError: the file, its plugin or its device is missing, or the plugin failed.
         AuthenticationError: the PIN or the file's passphrase is wrong.
-        LockedError, CanceledError, DeadlineError: see `Person`.
+        LockedError, CanceledError, DeadlineError: see `UserPrompter`.
     """
     try:
         found = _read_key_file(way.path, person, person.show_message, [])
@@ -111,7 +111,7 @@ def unwrap_with_key_file(way: KeyFile, person: Person) -> bytes:
 
 
 def _read_key_file(
-    path: str, person: Person, warn: Callable[[str], None], passphrases: list[bytes]
+    path: str, person: UserPrompter, warn: Callable[[str], None], passphrases: list[bytes]
 ) -> Sequence[PrivateKey | SshIdentity | PluginIdentity]:
     """Return the identities in a file. If one needs a passphrase, its forms are added to ``passphrases``."""
 
@@ -120,10 +120,10 @@ def _read_key_file(
         passphrases.extend(reveal_forms(person.ask_secret(f"Passphrase for {path}")))
         return passphrases
 
-    return read_identities(read_named(path, _KIND, Deadline(_READING)).raw, path, ask, warn)
+    return read_identities(read_user_file(path, _KIND, Deadline(_READ_TIMEOUT)).raw, path, ask, warn)
 
 
-def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, person: Person) -> Recipient:
+def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, person: UserPrompter) -> Recipient:
     """Prefer the public key in the file's comment: not every plugin can encrypt to an identity."""
     try:
         public = parse_recipient(identity.public)

@@ -35,7 +35,7 @@ IDENTITY: Final = "identity"
 _RESTORE: Final = "restore it with `fw vault restore FILE`, or delete the protected secrets and store new values"
 
 
-class Way(NamedTuple):
+class UnlockOption(NamedTuple):
     """One way to unlock a key.
 
     Attributes:
@@ -49,7 +49,7 @@ class Way(NamedTuple):
     details: Mapping[str, str]
 
     @classmethod
-    def create(cls, kind: str, key: PrivateKey, recipient: Recipient, **details: str) -> Way:
+    def create(cls, kind: str, key: PrivateKey, recipient: Recipient, **details: str) -> UnlockOption:
         return cls(kind, encrypt(f"{key}\n".encode(), [recipient]), details)
 
 
@@ -65,13 +65,17 @@ class KeyRecord(NamedTuple):
 
     public: PublicKey
     created: int
-    ways: Sequence[Way]
+    ways: Sequence[UnlockOption]
     retired: Mapping[str, bytes]
     pinentry: str | None = None
 
     @classmethod
     def create(
-        cls, key: PrivateKey, ways: Sequence[Way], retired: Sequence[PrivateKey] = (), pinentry: str | None = None
+        cls,
+        key: PrivateKey,
+        ways: Sequence[UnlockOption],
+        retired: Sequence[PrivateKey] = (),
+        pinentry: str | None = None,
     ) -> KeyRecord:
         files = {identify_key(old.public): encrypt(f"{old}\n".encode(), [key.public]) for old in retired}
         return cls(key.public, int(time.time()), ways, files, pinentry)
@@ -84,7 +88,7 @@ class KeyRecord(NamedTuple):
     def ref(self) -> Ref:
         return Ref(PROTECTION, f"key-{self.key_id}")
 
-    def unlock(self, way: Way, identities: Sequence[Identity]) -> PrivateKey:
+    def unlock(self, way: UnlockOption, identities: Sequence[Identity]) -> PrivateKey:
         """Return the private key.
 
         Raises:
@@ -94,10 +98,10 @@ class KeyRecord(NamedTuple):
         return self.check_key(decrypt(way.file, identities))
 
     def check_key(self, text: bytes) -> PrivateKey:
-        """Return the private key in a decrypted `Way.file`, if it is this record's."""
+        """Return the private key in a decrypted `UnlockOption.file`, if it is this record's."""
         key = _parse_key(text)
         if key.public != self.public:
-            raise _damaged()
+            raise _make_damaged_error()
         return key
 
     def list_keys(self, key: PrivateKey) -> dict[str, PrivateKey]:
@@ -105,7 +109,7 @@ class KeyRecord(NamedTuple):
         try:
             keys = {key_id: _parse_key(decrypt(file, [key])) for key_id, file in self.retired.items()}
         except AuthenticationError:
-            raise _damaged() from None
+            raise _make_damaged_error() from None
         return keys | {self.key_id: key}
 
     def encode(self) -> Secret:
@@ -128,9 +132,11 @@ class KeyRecord(NamedTuple):
         """
         try:
             document = json.loads(stored.reveal())
-            FORMAT.checked(document["format"])
+            FORMAT.check_version(document["format"])
             ways = [
-                Way(way.pop("kind"), b64decode(way.pop("file"), validate=True), {k: str(v) for k, v in way.items()})
+                UnlockOption(
+                    way.pop("kind"), b64decode(way.pop("file"), validate=True), {k: str(v) for k, v in way.items()}
+                )
                 for way in document["ways"]
             ]
             retired = {key_id: b64decode(file, validate=True) for key_id, file in document["retired"].items()}
@@ -138,9 +144,9 @@ class KeyRecord(NamedTuple):
             pinentry = document["pinentry"] and os.fspath(document["pinentry"])
             record = cls(public, int(document["created"]), ways, retired, pinentry)
         except (ValueError, TypeError, KeyError, AttributeError, CorruptError):
-            raise _damaged() from None
+            raise _make_damaged_error() from None
         if record.ref.name != name or not ways:
-            raise _damaged()
+            raise _make_damaged_error()
         return record
 
 
@@ -168,7 +174,7 @@ class KeyRecords(NamedTuple):
             if key_id in (None, record.key_id, *record.retired):
                 return record
         if self.damaged:
-            raise _damaged()
+            raise _make_damaged_error()
         if key_id is None:
             raise ArgumentValueError(
                 "this store has no key for protected secrets", hint="run `fw protect NAME` to create one"
@@ -198,8 +204,8 @@ def _parse_key(text: bytes) -> PrivateKey:
     try:
         return PrivateKey(decode_age_key(SECRET_PREFIX.lower(), text.decode().strip()))
     except ValueError:
-        raise _damaged() from None
+        raise _make_damaged_error() from None
 
 
-def _damaged() -> CorruptError:
+def _make_damaged_error() -> CorruptError:
     return CorruptError("the key for protected secrets is damaged", hint=_RESTORE)

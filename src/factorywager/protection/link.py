@@ -25,7 +25,7 @@ from .keys import KeyRecord, read_records
 if TYPE_CHECKING:
     from ..chain.links import Unlocker
     from ..formats.age.keys import PrivateKey
-    from ..model.several import Several
+    from ..model.several import PartialValues
     from ..stores.store import Store, Terms
 
 
@@ -70,7 +70,7 @@ def decrypt_value(
 
 
 def decrypt_several(
-    unlocker: Unlocker, store: Store, terms: Terms, service: str, found: Several[Secret], names: Sequence[str]
+    unlocker: Unlocker, store: Store, terms: Terms, service: str, found: PartialValues[Secret], names: Sequence[str]
 ) -> Flow[None]:
     """Replace the stored forms of ``names`` with their values, or move them to ``unreadable``."""
     stored = {name: found.pop(name) for name in names}
@@ -89,7 +89,7 @@ def decrypt_several(
 
 def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, refs: Sequence[Ref]) -> Flow[PrivateKey]:
     if unlocker.ask is None:
-        raise _locked("run `fw get` or `fw run` in a terminal to unlock it")
+        raise _make_locked_error("run `fw get` or `fw run` in a terminal to unlock it")
     if unlocker.may_retry:
         unlocker.failure = None
     if unlocker.failure is None:
@@ -101,7 +101,7 @@ def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, ref
         return unlocker.keys[key_id]
     failure = unlocker.failure
     if failure is None or isinstance(failure, InteractionNotAllowedError):
-        raise _locked((failure and failure.hint) or "run the command in a terminal to unlock it")
+        raise _make_locked_error((failure and failure.hint) or "run the command in a terminal to unlock it")
     raise failure
 
 
@@ -133,7 +133,7 @@ def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequenc
     return list(named)
 
 
-def _locked(hint: str) -> LockedError:
+def _make_locked_error(hint: str) -> LockedError:
     error = LockedError("this secret is protected", hint=hint)
     error.is_protected = True
     return error

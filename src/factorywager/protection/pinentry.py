@@ -11,16 +11,16 @@ from urllib.parse import unquote_to_bytes
 from ..errors import CanceledError, DeadlineError, PlatformError
 from ..flow import Deadline
 from ..model import Secret
-from ..transports.child import Child
+from ..transports.child import ChildProcess
 from ..transports.processes import Command
 from ..transports.trusted_programs import find_installed, find_recorded, list_trusted_directories
 
-PATIENCE = 120.0  # seconds until a dialog that nobody answers is closed
-_START: Final = 10.0  # seconds for an answer that needs no person
-_FAILING: Final = 0.3  # seconds
+DIALOG_TIMEOUT = 120.0  # seconds until a dialog that nobody answers is closed
+_REPLY_TIMEOUT: Final = 10.0  # seconds for an answer that needs no person
+_FAILURE_WAIT: Final = 0.3  # seconds
 
-_LONGEST_LINE: Final = 1000  # bytes, with the newline
-_LONGEST_REPLY: Final = 1 << 16
+_MAX_LINE: Final = 1000  # bytes, with the newline
+_MAX_REPLY: Final = 1 << 16
 _TIMED_OUT, _CANCELED = 62, (99, 114, 198)  # libgpg-error: TIMEOUT; CANCELED, NOT_CONFIRMED, FULLY_CANCELED
 
 # `pinentry` is the user's choice, but it may be one that needs a terminal.
@@ -59,7 +59,7 @@ class Pinentry:
             name: text for name, text in os.environ.items() if name in _VARIABLES or name.startswith(_PREFIXES)
         }
         environment["PATH"] = os.pathsep.join(list_trusted_directories())
-        self._child = Child(Command([path], environment, os.sep), given="pipe")
+        self._child = ChildProcess(Command([path], environment, os.sep), input_source="pipe")
         self._unread = b""
         self._is_greeted = False
 
@@ -67,18 +67,18 @@ class Pinentry:
         """Send commands such as ``SETDESC``, each with its text."""
         try:
             if not self._is_greeted:
-                self._read_reply(Deadline(_START))
+                self._read_reply(Deadline(_REPLY_TIMEOUT))
                 self._is_greeted = True
             for command, text in texts.items():
                 self._send_command(command, text)
-                self._read_reply(Deadline(_START))
+                self._read_reply(Deadline(_REPLY_TIMEOUT))
         except DeadlineError:
             raise PlatformError(f"{self._child.name} does not respond") from None
 
     def ask_secret(self) -> Secret:
         """Show the dialog, and return what was typed."""
         self._send_command("GETPIN")
-        typed = self._read_reply(Deadline(PATIENCE))
+        typed = self._read_reply(Deadline(DIALOG_TIMEOUT))
         if not typed:
             raise CanceledError("no value was entered")
         return Secret(typed)
@@ -87,7 +87,7 @@ class Pinentry:
         """Show the dialog, and return whether its first button was pressed."""
         self._send_command("CONFIRM")
         try:
-            self._read_reply(Deadline(PATIENCE))
+            self._read_reply(Deadline(DIALOG_TIMEOUT))
         except CanceledError:
             return False
         return True
@@ -96,7 +96,7 @@ class Pinentry:
         """Show the dialog and leave it open. Wait only long enough to learn that it cannot be shown."""
         self._send_command("MESSAGE")
         with suppress(DeadlineError, CanceledError):
-            self._read_reply(Deadline(_FAILING))
+            self._read_reply(Deadline(_FAILURE_WAIT))
 
     def _send_command(self, command: str, text: str = "") -> None:
         """Send a command without waiting for its reply."""
@@ -108,7 +108,7 @@ class Pinentry:
 
     def _read_reply(self, deadline: Deadline) -> bytes:
         data = b""
-        while len(data) < _LONGEST_REPLY:
+        while len(data) < _MAX_REPLY:
             kind, _, rest = self._read_line(deadline).partition(b" ")
             if kind == b"OK":
                 return unquote_to_bytes(data)
@@ -123,15 +123,15 @@ class Pinentry:
         raise PlatformError(f"{self._child.name} sent an invalid reply")
 
     def _read_line(self, deadline: Deadline) -> bytes:
-        chunk = memoryview(bytearray(_LONGEST_LINE))
+        chunk = memoryview(bytearray(_MAX_LINE))
         while b"\n" not in self._unread:
             size = None if deadline.passed else self._child.read(chunk, deadline)
             if size is None:
-                raise _unanswered(deadline)
+                raise _make_timeout_error(deadline)
             if not size:
                 raise PlatformError(f"{self._child.name} exited unexpectedly")
             self._unread += chunk[:size]
-            if len(self._unread) > _LONGEST_REPLY:
+            if len(self._unread) > _MAX_REPLY:
                 raise PlatformError(f"{self._child.name} sent an invalid reply")
         line, _, self._unread = self._unread.partition(b"\n")
         return line.removesuffix(b"\r")
@@ -142,11 +142,11 @@ class Pinentry:
         if code in _CANCELED:
             return CanceledError("the prompt was canceled")
         if code == _TIMED_OUT:
-            return _unanswered(deadline)
+            return _make_timeout_error(deadline)
         return PlatformError(f"{self._child.name} cannot open a dialog ({text.partition(' <')[0][:80]})")
 
 
-def _unanswered(deadline: Deadline) -> DeadlineError:
+def _make_timeout_error(deadline: Deadline) -> DeadlineError:
     return deadline.error("the dialog was not answered", hint="run the command again, and answer the dialog")
 
 
@@ -156,7 +156,7 @@ def _encode_line(command: str, text: str) -> bytes:
     for character in text:
         is_special = character in "%\\" or character < " "
         piece = b"%%%02X" % ord(character) if is_special else character.encode(errors="replace")
-        if len(line) + len(piece) > _LONGEST_LINE - len("...\n"):
+        if len(line) + len(piece) > _MAX_LINE - len("...\n"):
             return line + b"...\n"
         line += piece
     return line + b"\n"

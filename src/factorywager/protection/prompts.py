@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Final, TypeVar
 
-from ..audit.identity import identity
-from ..cli.output import shown
+from ..audit.identity import describe_process
+from ..cli.output import escape_text
 from ..cli.terminal.prompts import Prompts, is_in_foreground
 from ..errors import AuthenticationError, LockedError, PlatformError
 from ..flow.request import pause_deadlines
@@ -21,7 +21,7 @@ from .pinentry import Pinentry, list_pinentries
 T = TypeVar("T")
 
 ATTEMPTS: Final = 3
-_MOST_NAMES: Final = 8
+_MAX_NAMES: Final = 8
 _IN_TERMINAL: Final = "run the command in the foreground of a terminal"
 
 
@@ -34,16 +34,16 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
         command: the program that gets the secrets, with its arguments. The default is the name of this program.
     """
     program = " ".join(command) or os.path.basename(sys.argv[0] if sys.argv else "") or "python"
-    labels = (_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names[:_MOST_NAMES])
+    labels = (_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names[:_MAX_NAMES])
     wanted = ", ".join(labels) or "the key of your protected secrets"
-    if len(names) > _MOST_NAMES:
-        wanted += f" and {len(names) - _MOST_NAMES} more"
-    parents = ", ".join(identity().get("parents", ()))
+    if len(names) > _MAX_NAMES:
+        wanted += f" and {len(names) - _MAX_NAMES} more"
+    parents = ", ".join(describe_process().get("parents", ()))
     started = f" (started by: {_shorten(parents, 100)})" if parents else ""
     return f"`{_shorten(program, 120)}` in {_shorten(_describe_directory(), 80)} wants {wanted}{started}"
 
 
-class Person:
+class UserPrompter:
     """Prompts the user on the terminal or in a dialog, stating the purpose once. Use it in a ``with`` block.
 
     While the block lasts, the deadlines that already exist stand still. From the first message until its end, the
@@ -71,7 +71,7 @@ class Person:
         self._pauses: list[pause_deadlines] = []
         self._turn = ExitStack()
 
-    def __enter__(self) -> Person:
+    def __enter__(self) -> UserPrompter:
         self._pauses.append(pause_deadlines())
         self._pauses[-1].__enter__()
         return self
@@ -97,7 +97,7 @@ class Person:
         if self._terminal is None and not has_display():
             raise LockedError("cannot ask for the passphrase or PIN without a terminal or a display", hint=_IN_TERMINAL)
         if self._terminal is None and not list_pinentries(self._recorded):
-            raise _no_dialog("pinentry is not installed")
+            raise _make_no_dialog_error("pinentry is not installed")
 
     def ask_secret(self, label: str) -> Secret:
         """Ask for a hidden answer; ``label`` is a text such as "Passphrase"."""
@@ -176,7 +176,7 @@ class Person:
             self._turn.enter_context(terminal.reserve_terminal())
             if not self._is_announced:
                 self._is_announced = True
-                terminal.tell(f"{shown(self._purpose)}\n")
+                terminal.tell(f"{escape_text(self._purpose)}\n")
             yield terminal
 
     def _show_dialog(self, texts: Mapping[str, str], ask: Callable[[Pinentry], T]) -> T:
@@ -192,10 +192,10 @@ class Person:
                     return ask(dialog)
             except PlatformError as error:
                 failures.append(error.message)
-        raise _no_dialog(next(iter(failures), "pinentry is not installed"))
+        raise _make_no_dialog_error(next(iter(failures), "pinentry is not installed"))
 
     def _describe_dialog(self) -> dict[str, str]:
-        lines = filter(None, [shown(self._purpose), *self._messages[-2:]])
+        lines = filter(None, [escape_text(self._purpose), *self._messages[-2:]])
         return {"SETTITLE": "FactoryWager", "SETDESC": "\n\n".join(lines)}
 
     def _close_notice(self) -> None:
@@ -204,7 +204,7 @@ class Person:
             self._notice = None
 
 
-def _no_dialog(reason: str) -> LockedError:
+def _make_no_dialog_error(reason: str) -> LockedError:
     package = "pinentry-mac" if sys.platform == "darwin" else "pinentry-gnome3 or pinentry-qt"
     return LockedError(
         f"cannot ask for the passphrase or PIN: there is no terminal, and {reason}",
@@ -223,5 +223,5 @@ def _describe_directory() -> str:
 
 def _shorten(text: str, most: int) -> str:
     """Escape control characters, and cut out the middle of a long text."""
-    text = shown(text)
+    text = escape_text(text)
     return text if len(text) <= most else f"{text[: most // 2]}...{text[3 - most // 2 :]}"

@@ -11,8 +11,8 @@ from ..entries.labels import label_secret
 from ..errors import AuthenticationError, InteractionNotAllowedError, LockedError, StoreError, UnavailableError
 from ..formats.age.keys import Passphrase, PrivateKey
 from ..stores.vault.passphrase_file import reveal_forms
-from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, Way
-from .prompts import Person, describe_request
+from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, UnlockOption
+from .prompts import UserPrompter, describe_request
 
 if TYPE_CHECKING:
     from ..cli.session import Session
@@ -43,8 +43,8 @@ def ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
 
 def _prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> PrivateKey:
     try:
-        with Person(purpose, allowed=allowed, pinentry=record.pinentry) as person:
-            return _try_ways(person, record)
+        with UserPrompter(purpose, allowed=allowed, pinentry=record.pinentry) as person:
+            return _try_unlock_options(person, record)
     except LockedError as error:
         raise InteractionNotAllowedError(error.message, hint=f"{error.message}; {error.hint}") from None
     except (AuthenticationError, UnavailableError) as error:
@@ -52,7 +52,7 @@ def _prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> Privat
         raise
 
 
-def _try_ways(person: Person, record: KeyRecord) -> PrivateKey:
+def _try_unlock_options(person: UserPrompter, record: KeyRecord) -> PrivateKey:
     ways = [way for kind in (PLUGIN, IDENTITY, PASSPHRASE) for way in record.ways if way.kind == kind]
     failure: StoreError = UnavailableError.for_now("this version cannot unlock the key", hint="upgrade FactoryWager")
     for number, way in enumerate(ways):
@@ -71,7 +71,7 @@ def _try_ways(person: Person, record: KeyRecord) -> PrivateKey:
     raise failure
 
 
-def _try_passphrase(record: KeyRecord, way: Way, answer: Secret) -> PrivateKey | None:
+def _try_passphrase(record: KeyRecord, way: UnlockOption, answer: Secret) -> PrivateKey | None:
     with suppress(AuthenticationError):
         return record.unlock(way, [*map(Passphrase, reveal_forms(answer))])
     return None

@@ -11,8 +11,8 @@ from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Final
 
 from ..model.named_tuple import NamedTuple
-from ..transports.files.descriptor import fill_standard, read_from
-from ..transports.files.reading import read_found
+from ..transports.files.descriptor import fill_standard_descriptor, read_from
+from ..transports.files.reading import read_regular_file
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -22,7 +22,7 @@ READ_AT_START: Final = (
     *(b"GCONV_PATH=", b"LOCPATH=", b"TZ=", b"HOME="),
 )
 
-_LONGEST: Final = 1 << 23  # bytes; the arguments and the environment have 6 MiB at most (execve(2))
+_MAX_PROC_FILE_SIZE: Final = 1 << 23  # bytes; the arguments and the environment have 6 MiB at most (execve(2))
 _PEER_PIDFD: Final = 77  # SO_PEERPIDFD of asm-generic/socket.h, since Linux 6.5
 _STATUS: Final = ("Uid", "Gid", "Groups", "Cap", "NoNewPrivs", "Seccomp")
 _NAMESPACES: Final = ("cgroup", "ipc", "mnt", "net", "pid", "time", "user", "uts")
@@ -31,7 +31,7 @@ _TERMINALS: Final = ("/dev/pts/", "/dev/tty")
 _QUESTION: Final = "/memfd:question"  # where client.c puts what a tool asks
 
 
-class Caller(NamedTuple):
+class ClientProcess(NamedTuple):
     """The process that connected to the daemon.
 
     Attributes:
@@ -43,14 +43,14 @@ class Caller(NamedTuple):
     line: list[str]
 
 
-def read(path: str) -> bytes:
+def read_proc_file(path: str) -> bytes:
     """All of a file of /proc."""
-    return read_found(path, _LONGEST)
+    return read_regular_file(path, _MAX_PROC_FILE_SIZE)
 
 
-def variables(process: str) -> list[bytes]:
+def read_environ(process: str) -> list[bytes]:
     """The environment of a process, as execve(2) had it."""
-    return [each for each in read(f"{process}/environ").split(b"\0") if b"=" in each]
+    return [each for each in read_proc_file(f"{process}/environ").split(b"\0") if b"=" in each]
 
 
 def read_context(process: str) -> tuple[Any, ...]:
@@ -65,26 +65,26 @@ def read_context(process: str) -> tuple[Any, ...]:
     """
     root = os.stat(f"{process}/root")
     return (
-        sorted(each for each in variables(process) if each.startswith(READ_AT_START)),
-        [line for line in read(f"{process}/status").decode().splitlines() if line.startswith(_STATUS)],
+        sorted(each for each in read_environ(process) if each.startswith(READ_AT_START)),
+        [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS)],
         (root.st_dev, root.st_ino),
         [os.stat(f"{process}/ns/{name}").st_ino for name in _NAMESPACES],
-        [_label(f"{process}/{name}") for name in _FILES],
+        [_read_if_present(f"{process}/{name}") for name in _FILES],
     )
 
 
-def _label(path: str) -> bytes | None:
+def _read_if_present(path: str) -> bytes | None:
     try:
-        return read(path)
+        return read_proc_file(path)
     except OSError:  # this kernel has none
         return None
 
 
-def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> Caller:
+def adopt_client_context(connection: socket.socket, server_context: tuple[Any, ...], proof: bytes) -> ClientProcess:
     """Take the caller's place: its directory, its variables, its terminals, and whether it leads a process group.
 
     Args:
-        own: the server's execution context, which must be the caller's too.
+        server_context: the server's execution context, which must be the caller's too.
         proof: what only a process can read that may do as much as the server.
 
     Raises:
@@ -95,31 +95,31 @@ def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> C
     (pid,) = struct.unpack_from("@i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     process = connection.getsockopt(socket.SOL_SOCKET, _PEER_PIDFD)
     with connection.makefile("rb") as file:
-        said = file.read()
-    if not said:
+        request = file.read()
+    if not request:
         raise EOFError
-    place = f"/proc/{pid}"
-    if not compare_digest(said[: len(proof)], proof) or read_context(place) != own:
+    proc_directory = f"/proc/{pid}"
+    if not compare_digest(request[: len(proof)], proof) or read_context(proc_directory) != server_context:
         raise PermissionError
-    os.chdir(f"{place}/cwd")
+    os.chdir(f"{proc_directory}/cwd")
     for number in (0, 1, 2):  # what does not pass through `Output` fails
-        path = f"{place}/fd/{number}"
-        shown = os.readlink(path)
+        path = f"{proc_directory}/fd/{number}"
+        target = os.readlink(path)
         os.close(number)
-        fill_standard(number, path if shown.startswith(_TERMINALS) else os.devnull)
-        if shown.startswith(_QUESTION):
+        fill_standard_descriptor(number, path if target.startswith(_TERMINALS) else os.devnull)
+        if target.startswith(_QUESTION):
             read_from(path, number)
     coerced = os.environb.get(b"LC_CTYPE")  # which the interpreter may have set (PEP 538)
     os.environ.clear()
-    for each in variables(place):
+    for each in read_environ(proc_directory):
         name, _, value = each.partition(b"=")
         os.environb.setdefault(name, value)  # of two, the first counts, as for the interpreter
     if coerced is not None:
         os.environb[b"LC_CTYPE"] = coerced
-    parent, group = map(int, read(f"{place}/stat").rpartition(b")")[2].split()[1:3])
+    parent, group = map(int, read_proc_file(f"{proc_directory}/stat").rpartition(b")")[2].split()[1:3])
     if group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
         os.setpgid(0, 0)
-    arguments = read(f"{place}/cmdline").split(b"\0")[1:-1]
+    arguments = read_proc_file(f"{proc_directory}/cmdline").split(b"\0")[1:-1]
     if select.select([process], [], [], 0)[0]:
         raise ProcessLookupError  # its number may be another process's
-    return Caller(parent, [os.fsdecode(each) for each in (said[len(proof) :], *arguments)])
+    return ClientProcess(parent, [os.fsdecode(each) for each in (request[len(proof) :], *arguments)])

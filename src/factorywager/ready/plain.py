@@ -35,9 +35,9 @@ def main() -> NoReturn:
     if option in ("--waited", "--write-error"):
         from functools import partial
 
-        from .resume import report_write_error, run_late
+        from .resume import report_write_error, run_after_wait
 
         del sys.argv[0]
         is_late = option == "--waited"
-        run = partial(run_late, int(number) / 1000) if is_late else partial(report_write_error, int(number))
+        run = partial(run_after_wait, int(number) / 1000) if is_late else partial(report_write_error, int(number))
     program(*HELPERS.get(os.path.basename(sys.argv[0]), ()), run=run)

@@ -8,28 +8,28 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ..cli.main import run_line
-from ..cli.output import Output, make_write_error, use_colours
-from ..cli.reader import read, split
-from ..cli.registry import load
+from ..cli.output import Output, make_write_error, set_color_mode
+from ..cli.reader import parse_options, split_command_line
+from ..cli.registry import load_command
 from ..cli.session import Session
 from ..flow import Deadline, Flow
 
 if TYPE_CHECKING:
-    from ..chain.links import Context, Onward
+    from ..chain.links import CallNext, OperationContext
     from ..cli.options import CommonOptions
     from ..model.operation import Operation
 
 
-def run_late(spent: float, argv: Sequence[str], output: Output, alone: bool) -> int:
+def run_after_wait(spent: float, argv: Sequence[str], output: Output, alone: bool) -> int:
     """Run a command whose time limit includes the ``spent`` seconds that the client has waited."""
-    return run_line(argv, output, alone, partial(_LateSession, spent))
+    return run_line(argv, output, alone, partial(_DelayedSession, spent))
 
 
 def report_write_error(number: int, argv: Sequence[str], output: Output, alone: bool) -> NoReturn:
     """Raise the error for the client's failed write (errno ``number``); running the command would repeat output."""
-    line = split(argv)
+    line = split_command_line(argv)
     if line.command is not None:
-        use_colours(read(load(line.command).Options, line.arguments, "fw", line.before).color)
+        set_color_mode(parse_options(load_command(line.command).Options, line.arguments, "fw", line.before).color)
     raise make_write_error(OSError(number, os.strerror(number)))
 
 
@@ -43,7 +43,7 @@ def _shorten(deadline: Deadline, spent: float) -> Deadline:
     return earlier
 
 
-class _Late:
+class _ShortenDeadline:
     """Middleware that subtracts the time that the client has waited from each operation's deadline."""
 
     verbs = None
@@ -52,16 +52,16 @@ class _Late:
     def __init__(self, spent: float) -> None:
         self._spent = spent
 
-    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         context.terms = context.terms._replace(deadline=_shorten(context.terms.deadline, self._spent))
-        return (yield from onward())
+        return (yield from call_next())
 
 
-class _LateSession(Session):
+class _DelayedSession(Session):
     def __init__(self, spent: float, command: str, options: CommonOptions, output: Output, *, alone: bool) -> None:
         super().__init__(command, options, output, alone=alone)
         self._spent = spent
-        self.links = (_Late(spent),)
+        self.middleware = (_ShortenDeadline(spent),)
 
     def start_deadline(self) -> Deadline:
         return _shorten(super().start_deadline(), self._spent)

@@ -17,21 +17,21 @@ from typing import TYPE_CHECKING, Final
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ..errors import FactoryWagerError
-from ..stores.secret_service.link import SessionLink
+from ..stores.secret_service.link import KeyringConnection
 from ..transports.files.lock import FileLock
 from ..transports.files.private import make_directory
-from ..transports.keyctl import leave_session
+from ..transports.keyctl import join_new_session_keyring
 from ..transports.libc import create_memory_file, end_with_parent
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 from ..stores.secret_service.handover import PathHandover  # noqa: E402
-from .caller import READ_AT_START, read_context, variables  # noqa: E402
-from .worker import ANSWERED, REFUSED, answer  # noqa: E402
+from .caller import READ_AT_START, read_context, read_environ  # noqa: E402
+from .worker import ANSWERED, REJECTED, handle_client  # noqa: E402
 
-IDLE: Final = 600.0  # seconds without an answer
+IDLE_TIMEOUT: Final = 600.0  # seconds without an answer
 
-_REFUSALS: Final = 3  # in a row, after which a server that has answered exits; one that has not does so at once
+_MAX_REJECTIONS: Final = 3  # in a row, after which a server that has answered exits; one that has not does so at once
 _CHECK_EVERY: Final = 10.0  # seconds between two checks that the socket is still there
 
 # Packages whose import does not depend on the caller's variables.  Each worker imports any other for itself.
@@ -42,7 +42,7 @@ _POPULATE_WRITE: Final = 23
 _STEP: Final = 1 << 19  # bytes that are copied between two checks for a caller
 
 
-def serve(path: str, idle: float = IDLE) -> None:
+def serve(path: str, idle: float = IDLE_TIMEOUT) -> None:
     """Answer callers at a socket, unless another server does.
 
     Args:
@@ -52,11 +52,11 @@ def serve(path: str, idle: float = IDLE) -> None:
     try:
         make_directory(os.path.dirname(path))
         lock = FileLock(f"{path}.lock")
-        if not lock.obtain():
+        if not lock.try_acquire():
             return
     except FactoryWagerError:
         return  # the commands work without us
-    leave_session()  # what a session has unlocked is open to its own processes only
+    join_new_session_keyring()  # what a session has unlocked is open to its own processes only
     with socket.socket(socket.AF_UNIX) as listening:
         with suppress(FileNotFoundError):
             os.unlink(path)  # a killed server's
@@ -78,7 +78,7 @@ def _is_same_file(path: str, known: os.stat_result) -> bool:
 
 def _drop_environment() -> None:
     """Re-execute with a minimal environment, because the first client's variables may contain secrets."""
-    given = variables("/proc/self")
+    given = read_environ("/proc/self")
     kept = [each for each in given if each.startswith(READ_AT_START)]
     if kept != given:
         argv = [sys.executable, *sys.orig_argv[1:]]
@@ -89,24 +89,24 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends a worker, whatever the first caller ignored
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel collects the workers
-    own, proof, installed = read_context("/proc/self"), _proof(), _installed()
+    server_context, proof, installed = read_context("/proc/self"), _create_proof(), _read_install_times()
     reports, reporting = os.pipe()
     os.set_blocking(reports, False)
     os.set_blocking(reporting, False)
     AESGCM(bytes(16)).encrypt(bytes(12), b"", None)  # OpenSSL takes 4 ms to get ready at its first use
-    SessionLink.handover = PathHandover()
+    KeyringConnection.handover = PathHandover()
     listening.listen(128)
-    until, refusals_left = time.monotonic() + idle, 1
-    while refusals_left > 0:
+    until, rejections_left = time.monotonic() + idle, 1
+    while rejections_left > 0:
         taken, taking = os.pipe()
         if os.fork() == 0:
             try:
                 end_with_parent()
-                _own_memory(lambda: bool(select.select([listening], [], [], 0)[0]))
-                if _wait_for_caller(listening, until, is_reachable) and _installed() == installed:
+                _prefault_memory(lambda: bool(select.select([listening], [], [], 0)[0]))
+                if _wait_for_caller(listening, until, is_reachable) and _read_install_times() == installed:
                     connection = listening.accept()[0]
                     os.write(taking, b"\n")
-                    answer(connection, own, proof, reporting)
+                    handle_client(connection, server_context, proof, reporting)
             finally:
                 os._exit(0)
         os.close(taking)
@@ -115,10 +115,10 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
         select.select([listening.fileno(), taken], [], [])  # the answer, or somebody else, comes first
         os.close(taken)
         for outcome, *modules in _read_reports(reports):
-            if outcome == REFUSED:
-                refusals_left -= 1
+            if outcome == REJECTED:
+                rejections_left -= 1
             elif outcome == ANSWERED:
-                until, refusals_left = time.monotonic() + idle, _REFUSALS
+                until, rejections_left = time.monotonic() + idle, _MAX_REJECTIONS
                 _preload(modules)
 
 
@@ -132,7 +132,7 @@ def _wait_for_caller(listening: socket.socket, until: float, is_reachable: Calla
     return False
 
 
-def _own_memory(has_caller: Callable[[], bool]) -> None:
+def _prefault_memory(has_caller: Callable[[], bool]) -> None:
     """Copy now what Linux would copy page by page after a fork, and map the pages of libraries (madvise(2)).
 
     It halves the time of an answer, but takes longer than it saves, so it stops as soon as a caller is waiting.
@@ -151,7 +151,7 @@ def _own_memory(has_caller: Callable[[], bool]) -> None:
                 advise(ctypes.c_size_t(at), ctypes.c_size_t(min(_STEP, end - at)), advice)
 
 
-def _proof() -> bytes:
+def _create_proof() -> bytes:
     """Return the name that /proc shows for our stdin. Only a process with ptrace(2) access to this one can read it."""
     os.dup2(create_memory_file(os.urandom(16).hex()), 0)
     return os.fsencode(os.readlink("/proc/self/fd/0"))
@@ -173,6 +173,6 @@ def _preload(modules: list[str]) -> None:
                 import_module(name)
 
 
-def _installed() -> list[int]:
+def _read_install_times() -> list[int]:
     """The times when something was installed or removed."""
     return [os.stat(place).st_mtime_ns for place in sys.path if os.path.isdir(place)]

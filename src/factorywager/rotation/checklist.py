@@ -41,7 +41,7 @@ class Checklist:
         if record is None:
             return cls(operations)
         document = json.loads(record.reveal())
-        FORMAT.checked(document.get("format"))
+        FORMAT.check_version(document.get("format"))
         return cls(operations, {Ref(service, name): mark for service, name, mark in document["secrets"]})
 
     def find_new(self, service: str | None) -> Flow[list[Ref]]:
@@ -61,14 +61,14 @@ class Checklist:
         """Record the current values of the added secrets as leaked, if they can be read."""
         readable = yield from self._read([ref for ref, mark in self._marks.items() if mark == "unrecorded"])
         if readable:
-            yield from leaks.note(self._operations, dict.fromkeys(readable, _WHERE), now)
+            yield from leaks.record_leaks(self._operations, dict.fromkeys(readable, _WHERE), now)
             self._marks |= dict.fromkeys(readable, "recorded")
             yield from self._save()
 
     def read_steps(self) -> Flow[dict[Ref, Step]]:
         """Return the next step for each secret."""
         found: dict[Ref, list[leaks.Leak]] = {}
-        for leak in (yield from leaks.known(self._operations)):
+        for leak in (yield from leaks.list_leaks(self._operations)):
             found.setdefault(leak.ref, []).append(leak)
         steps: dict[Ref, Step] = {}
         for ref, mark in sorted(self._marks.items()):

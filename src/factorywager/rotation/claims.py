@@ -18,17 +18,19 @@ from ..model.stored_format import StoredFormat
 
 if TYPE_CHECKING:
     from ..ledger.journal import Journal
-    from ..ledger.ledger import Ledger
+    from ..ledger.ledger import JournalWriter
     from ..operations import Operations
-    from .rotated import Rotated
+    from .rotated import RotationRecord
 
 FORMAT: Final = StoredFormat("the rotation lock", 1)
 
 # Each machine has its own copy of a team's file until git merges them, so nothing can be claimed there.
-_SHARED: Final = frozenset({"openbao", "aws", "ssm", "gcp", "azure", "onepassword", "k8s", "doppler", "infisical"})
+_SHARED_STORES: Final = frozenset(
+    {"openbao", "aws", "ssm", "gcp", "azure", "onepassword", "k8s", "doppler", "infisical"}
+)
 
 
-class Claims:
+class RotationClaims:
     """The claims of one rotation to its entries; it needs none in a store that only this machine uses.
 
     Args:
@@ -36,14 +38,19 @@ class Claims:
     """
 
     def __init__(
-        self, operations: Operations, ledger: Ledger[Rotated], journal: Journal[Rotated], *, force: bool
+        self,
+        operations: Operations,
+        ledger: JournalWriter[RotationRecord],
+        journal: Journal[RotationRecord],
+        *,
+        force: bool,
     ) -> None:
         self._operations = operations.internally("a rotation's claim").declared()
         self._ledger = ledger
         self._identity = journal.identity
         self._force = force
         service, names = journal.items[0].service, journal.items[0].names
-        shared = names if operations.name in _SHARED else ()
+        shared = names if operations.name in _SHARED_STORES else ()
         self._refs = [Ref(ROTATIONS, f"{service}/{name}") for name in shared]
 
     def take(self) -> Flow[None]:
@@ -53,9 +60,9 @@ class Claims:
             ConflictError: another machine has one of them.
         """
         for ref in self._refs:
-            said = _said((yield from self._operations.get_or_create(ref, self._made)))
-            if not self._is_own(said) and (self._force or (yield from self._is_left(said))):
-                yield from self._operations.set(ref, self._made())
+            said = _parse_claim((yield from self._operations.get_or_create(ref, self._build_claim)))
+            if not self._is_own(said) and (self._force or (yield from self._is_stale(said))):
+                yield from self._operations.set(ref, self._build_claim())
             elif not self._is_own(said):
                 raise ConflictError(
                     f"this secret is being rotated on {said.get('machine', 'another machine')}; nothing was changed",
@@ -71,38 +78,38 @@ class Claims:
         """
         for ref in self._refs:
             held = yield from self._operations.get(ref)
-            if held is not None and self._is_own(_said(held)):
+            if held is not None and self._is_own(_parse_claim(held)):
                 continue
             if not self._force:
                 raise ConflictError(
                     "another machine has taken over the rotation of this secret, so this rotation was stopped",
                     hint="check the secret's current value, or continue anyway (force=True)",
                 )
-            yield from self._operations.set(ref, self._made())
+            yield from self._operations.set(ref, self._build_claim())
 
     def release(self) -> Flow[None]:
         """Delete the claims that still belong to this rotation."""
         for ref in self._refs:
             held = yield from self._operations.get(ref)
-            if held is not None and self._is_own(_said(held)):
+            if held is not None and self._is_own(_parse_claim(held)):
                 yield from self._operations.delete(ref)
 
     def _is_own(self, said: dict[str, Any]) -> bool:
         return said.get("rotation") == self._identity
 
-    def _is_left(self, said: dict[str, Any]) -> Flow[bool]:
+    def _is_stale(self, said: dict[str, Any]) -> Flow[bool]:
         """Whether a claim is left from a rotation of this machine that was killed at its very end."""
-        if said.get("ledger") != self._mark:
+        if said.get("ledger") != self._machine_id:
             return False
         open_ones = {each.identity for each in (yield from self._ledger.journals()) if each.unfinished}
         return said.get("rotation") not in open_ones
 
     @property
-    def _mark(self) -> str:
+    def _machine_id(self) -> str:
         """The mark of this machine's ledger, whose key no other machine has."""
         return self._ledger.fingerprints.of("claim", b"")
 
-    def _made(self) -> Secret:
+    def _build_claim(self) -> Secret:
         from platform import node
 
         return Secret(
@@ -111,13 +118,13 @@ class Claims:
                     "format": FORMAT.number,
                     "rotation": self._identity,
                     "machine": node() or "another machine",
-                    "ledger": self._mark,
+                    "ledger": self._machine_id,
                 }
             )
         )
 
 
-def _said(value: Secret) -> dict[str, Any]:
+def _parse_claim(value: Secret) -> dict[str, Any]:
     """The contents of a claim; empty if it is damaged.
 
     Raises:
@@ -130,7 +137,7 @@ def _said(value: Secret) -> dict[str, Any]:
     if not isinstance(found, dict):
         return {}
     try:
-        FORMAT.checked(found.get("format"))
+        FORMAT.check_version(found.get("format"))
     except UnavailableError as error:
         raise ConflictError(error.message, hint=error.hint) from None
     return found

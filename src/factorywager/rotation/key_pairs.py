@@ -21,7 +21,7 @@ from ..errors import CorruptError
 _PrivateKey: TypeAlias = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
 
 
-def _like(key: _PrivateKey) -> _PrivateKey:
+def _generate_like(key: _PrivateKey) -> _PrivateKey:
     """The private half of a new pair of the same kind and strength."""
     match key:
         case rsa.RSAPrivateKey():
@@ -37,7 +37,7 @@ def new_ssh_key(value: bytes) -> bytes:
     Raises:
         CorruptError: this is not a private key, or a passphrase protects it.
     """
-    return _like(_ssh_key(value)).private_bytes(
+    return _generate_like(_load_ssh_key(value)).private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, serialization.NoEncryption()
     )
 
@@ -48,12 +48,12 @@ def public_ssh_key(value: bytes) -> str:
     Raises:
         CorruptError: see `new_ssh_key`.
     """
-    key = _ssh_key(value).public_key()
+    key = _load_ssh_key(value).public_key()
     line = key.public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH)
     return line.split()[1].decode()
 
 
-def _ssh_key(value: bytes) -> _PrivateKey:
+def _load_ssh_key(value: bytes) -> _PrivateKey:
     for load in (serialization.load_ssh_private_key, serialization.load_pem_private_key):
         try:
             key = load(value, None)
@@ -67,7 +67,14 @@ def _ssh_key(value: bytes) -> _PrivateKey:
 _CURVES: Final = {"secp256r1": ("P-256", "ES256"), "secp384r1": ("P-384", "ES384"), "secp521r1": ("P-521", "ES512")}
 # RFC 9864 replaces the first name by the second.  Many verifiers of 2026 know only the first one: PyJWT 2, Nimbus.
 _ED25519: Final = ("EdDSA", "Ed25519")
-_REQUIRED: Final = ("crv", "e", "kty", "n", "x", "y")  # the members of a thumbprint, in their order (RFC 7638)
+_THUMBPRINT_MEMBERS: Final = (
+    "crv",
+    "e",
+    "kty",
+    "n",
+    "x",
+    "y",
+)  # the members of a thumbprint, in their order (RFC 7638)
 
 
 def new_signing_key(pem: bytes) -> bytes:
@@ -76,7 +83,7 @@ def new_signing_key(pem: bytes) -> bytes:
     Raises:
         CorruptError: this is not a private key that signs tokens.
     """
-    return _like(_signing_key(pem)).private_bytes(
+    return _generate_like(_load_signing_key(pem)).private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
 
@@ -90,29 +97,34 @@ def public_jwk(pem: bytes, like: Mapping[str, object] = MappingProxyType({})) ->
     Raises:
         CorruptError: see `new_signing_key`.
     """
-    key = _signing_key(pem)
+    key = _load_signing_key(pem)
     match key:
         case rsa.RSAPrivateKey():
             numbers = key.public_key().public_numbers()
-            jwk = {"kty": "RSA", "n": _integer(numbers.n), "e": _integer(numbers.e), "alg": "RS256"}
+            jwk = {"kty": "RSA", "n": _encode_integer(numbers.n), "e": _encode_integer(numbers.e), "alg": "RS256"}
         case ec.EllipticCurvePrivateKey():
             point, size = key.public_key().public_numbers(), (key.key_size + 7) // 8
             curve, algorithm = _CURVES[key.curve.name]
-            jwk = {"kty": "EC", "crv": curve, "x": _integer(point.x, size), "y": _integer(point.y, size)}
+            jwk = {"kty": "EC", "crv": curve, "x": _encode_integer(point.x, size), "y": _encode_integer(point.y, size)}
             jwk["alg"] = algorithm
         case _:
             raw = key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
-            jwk = {"kty": "OKP", "crv": "Ed25519", "x": _text(raw), "alg": _ED25519[like.get("alg") == _ED25519[1]]}
+            jwk = {
+                "kty": "OKP",
+                "crv": "Ed25519",
+                "x": _base64url(raw),
+                "alg": _ED25519[like.get("alg") == _ED25519[1]],
+            }
     return {"kid": thumbprint(jwk), "use": "sig", **jwk}
 
 
 def thumbprint(jwk: dict[str, str]) -> str:
     """The thumbprint of RFC 7638, with SHA-256."""
-    members = {name: jwk[name] for name in _REQUIRED if name in jwk}
-    return _text(sha256(json.dumps(members, separators=(",", ":")).encode()).digest())
+    members = {name: jwk[name] for name in _THUMBPRINT_MEMBERS if name in jwk}
+    return _base64url(sha256(json.dumps(members, separators=(",", ":")).encode()).digest())
 
 
-def _signing_key(pem: bytes) -> _PrivateKey:
+def _load_signing_key(pem: bytes) -> _PrivateKey:
     try:
         key = serialization.load_pem_private_key(pem, None)
     except (ValueError, TypeError):  # TypeError: it has a passphrase
@@ -124,9 +136,9 @@ def _signing_key(pem: bytes) -> _PrivateKey:
     raise CorruptError("expected the secret to be a private signing key in PEM format, without a passphrase")
 
 
-def _integer(number: int, size: int = 0) -> str:
-    return _text(number.to_bytes(size or (number.bit_length() + 7) // 8))
+def _encode_integer(number: int, size: int = 0) -> str:
+    return _base64url(number.to_bytes(size or (number.bit_length() + 7) // 8))
 
 
-def _text(raw: bytes) -> str:
+def _base64url(raw: bytes) -> str:
     return urlsafe_b64encode(raw).decode().rstrip("=")

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 from ..errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError, TooLongError
 from ..flow import Flow
 from ..ledger.journal import Journal, Stage
-from ..matching.accesses import following
+from ..matching.accesses import apply_secret_change
 from ..model import Secret
 from ..operations import Operations
 from .acceptance import check_new_values, wait_for_answer
-from .claims import Claims
+from .claims import RotationClaims
 from .driver import Driver, Facts
-from .rotated import Rotated, RotationState
+from .rotated import RotationRecord, RotationState
 
 if TYPE_CHECKING:
-    from ..ledger.ledger import Ledger
+    from ..ledger.ledger import JournalWriter
 
 
-class Machine:
+class RotationMachine:
     """Runs or rolls back one rotation, while the journal's lock is held.
 
     Args:
@@ -38,8 +38,8 @@ class Machine:
     def __init__(
         self,
         operations: Operations,
-        ledger: Ledger[Rotated],
-        journal: Journal[Rotated],
+        ledger: JournalWriter[RotationRecord],
+        journal: Journal[RotationRecord],
         driver: Driver,
         now: int,
         *,
@@ -55,10 +55,10 @@ class Machine:
         self._now = now
         self._waits = waits
         self._force = force
-        self._claims = Claims(operations, ledger, journal, force=force)
+        self._claims = RotationClaims(operations, ledger, journal, force=force)
 
     @property
-    def rotated(self) -> Rotated:
+    def rotated(self) -> RotationRecord:
         return self.journal.items[0]
 
     @property
@@ -67,7 +67,7 @@ class Machine:
 
     # --- the two ways ---------------------------------------------------------------------------
 
-    def forwards(self) -> Flow[None]:
+    def run_forward(self) -> Flow[None]:
         """Go on to the end, or until there is something to wait for.
 
         Raises:
@@ -76,12 +76,12 @@ class Machine:
             StoreError: it is not known what the target did, or the store failed: the rotation stays where it is.
         """
         yield from self._claim()
-        old = yield from self._kept(0)
-        new = yield from self._minted(old)
+        old = yield from self._read_old_value(0)
+        new = yield from self._get_or_mint(old)
         if self.rotated.state is RotationState.PLANNED:
-            yield from self._reach(RotationState.MINTED)
+            yield from self._advance_to(RotationState.MINTED)
         if self.rotated.published:
-            yield from self._remind(new, old)
+            yield from self._reinstall_if_forgotten(new, old)
         again = self.rotated.state is RotationState.INSTALLING
         steps = {  # by state: the step to take, a flow that only runs when its turn comes, and the state after it
             RotationState.MINTED: (self._check_unchanged(new), RotationState.INSTALLING),
@@ -95,7 +95,7 @@ class Machine:
                 return
             step, following = steps[self.rotated.state]
             yield from step
-            yield from self._reach(following)
+            yield from self._advance_to(following)
         yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
             raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
@@ -103,7 +103,7 @@ class Machine:
         self.is_open = False
         yield from self._claims.release()
 
-    def backwards(self) -> Flow[None]:
+    def roll_back(self) -> Flow[None]:
         """Take everything back: the target accepts the old value again, and the entries have it.
 
         If a later value has taken the place of both, that one stays, and the rotation ends.
@@ -114,16 +114,16 @@ class Machine:
         """
         yield from self._claim()
         rotated, facts = self.rotated, self._driver.facts
-        old = yield from self._kept(0)
-        new = yield from self._ledger.kept(self.journal, "new")
+        old = yield from self._read_old_value(0)
+        new = yield from self._ledger.read_saved(self.journal, "new")
         if self.journal.stage is not Stage.UNDOING:
-            later = yield from self._later(new)
+            later = yield from self._find_newer_value(new)
             if new is not None and later is not None:
                 yield from self._driver.revoke(new, later, sessions=False)
                 yield from self._drop()
                 self.is_overtaken = True
                 return
-            yield from self.check_back()
+            yield from self.check_rollback()
             self.journal = yield from self._ledger.reach(self.journal, Stage.UNDOING)
         is_asked = facts.mints and not facts.by_hand and not facts.at_once
         if new is None and is_asked:  # the target may have made it, and its answer was lost
@@ -133,7 +133,7 @@ class Machine:
             # also if it is accepted: an installation of the new value may still be under way
             ended = rotated.state is RotationState.REVOKING or not facts.overlap
             if ended or (facts.answers and not (yield from self._driver.verify(old))):
-                yield from self._put_back(old, new)
+                yield from self._restore_old(old, new)
             if not (yield from self._accepts(old, wanted=True)):
                 raise self._error(ConflictError, "the target no longer accepts the old value")
             yield from self._publish(new, back=True)
@@ -141,8 +141,8 @@ class Machine:
             yield from self._driver.revoke(new, old, sessions=False)
         yield from self._drop()
 
-    def check_back(self) -> Flow[None]:
-        """Refuse what `backwards` would refuse; nothing is changed.
+    def check_rollback(self) -> Flow[None]:
+        """Refuse what `roll_back` would refuse; nothing is changed.
 
         Raises:
             ConflictError: the old value cannot or must not become valid again; or an entry holds a third value.
@@ -151,19 +151,19 @@ class Machine:
         ended = facts.mints and rotated.state is RotationState.REVOKING
         # a person ends the old value, and may not have done it; or the target has, whenever it was asked for a new one
         if facts.at_once or (ended and facts.by_hand and not rotated.lost):
-            ended = not (yield from self._accepts((yield from self._kept(0)), wanted=True))
-        if ended or (rotated.published and rotated.lost) or (self._is_only_one and not self._force):
+            ended = not (yield from self._accepts((yield from self._read_old_value(0)), wanted=True))
+        if ended or (rotated.published and rotated.lost) or (self._is_only_valid_value and not self._force):
             hint = (
                 "rotate the secret again instead"
                 if self.journal.stage is Stage.DONE
-                else f"run {self._resume} to finish the rotation instead"
+                else f"run {self._resume_command} to finish the rotation instead"
             )
             raise self._error(
                 ConflictError, "cannot undo the rotation: the old value has leaked or can no longer be restored", hint
             )
-        new = yield from self._ledger.kept(self.journal, "new")
-        if rotated.touched and new is not None and (yield from self._later(new)) is None:
-            yield from self._changes(new, back=True)
+        new = yield from self._ledger.read_saved(self.journal, "new")
+        if rotated.touched and new is not None and (yield from self._find_newer_value(new)) is None:
+            yield from self._plan_writes(new, back=True)
 
     # --- the steps --------------------------------------------------------------------------------
 
@@ -183,8 +183,8 @@ class Machine:
                 yield from self._drop()
             raise
 
-    def _minted(self, old: Secret) -> Flow[Secret]:
-        new = yield from self._ledger.kept(self.journal, "new")
+    def _get_or_mint(self, old: Secret) -> Flow[Secret]:
+        new = yield from self._ledger.read_saved(self.journal, "new")
         # a target that keeps the value may have replaced it once more
         if new is None or (self._driver.facts.at_once and not self.rotated.published):
             try:
@@ -196,7 +196,7 @@ class Machine:
                 if refused and new is None:
                     yield from self._drop()
                 raise
-            yield from self._ledger.keep(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
+            yield from self._ledger.save_value(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
         return new
 
     def _install(self, new: Secret, old: Secret, *, again: bool) -> Flow[None]:
@@ -223,7 +223,7 @@ class Machine:
                 raise
             yield from self._driver.install(value, None)
 
-    def _put_back(self, old: Secret, new: Secret) -> Flow[None]:
+    def _restore_old(self, old: Secret, new: Secret) -> Flow[None]:
         """Have the target accept the old value again.
 
         Raises:
@@ -240,10 +240,10 @@ class Machine:
             self.journal = yield from self._ledger.reach(self.journal, Stage.ACTING)
             what = f"cannot restore the old value on the target: {error.message}"
             raise self._error(
-                ConflictError, what, f"run {self._resume} to finish the rotation with the new value"
+                ConflictError, what, f"run {self._resume_command} to finish the rotation with the new value"
             ) from None
 
-    def _remind(self, new: Secret, old: Secret) -> Flow[None]:
+    def _reinstall_if_forgotten(self, new: Secret, old: Secret) -> Flow[None]:
         """Have a target that has forgotten the new value accept it again: it was restored, or a late replica leads.
 
         Raises:
@@ -263,25 +263,27 @@ class Machine:
         """
         if (yield from self._accepts(new, wanted=True)):
             return
-        if not self._is_only_one:
-            yield from self.backwards()
+        if not self._is_only_valid_value:
+            yield from self.roll_back()
             raise self._error(ConflictError, "the target does not accept the new value; nothing was changed")
-        yield from self._reach(RotationState.PUBLISHING)
+        yield from self._advance_to(RotationState.PUBLISHING)
         yield from self._publish(new, back=False)
         what = "the new value was set on the target and stored, but the target rejects it, as it did the old value"
         raise self._error(
-            ConflictError, what, f"find out why authentication fails, then run {self._resume} to finish the rotation"
+            ConflictError,
+            what,
+            f"find out why authentication fails, then run {self._resume_command} to finish the rotation",
         )
 
     def _publish(self, new: Secret, *, back: bool) -> Flow[None]:
         """Write the new value into each entry that has the old one, or the other way round; and read them back.
 
         Raises:
-            ConflictError: see `_changes`.
+            ConflictError: see `_plan_writes`.
             PlatformError: the store did not return what was written.
         """
         service, names = self.rotated.service, self.rotated.names
-        changes = yield from self._changes(new, back=back)
+        changes = yield from self._plan_writes(new, back=back)
         if changes:
             copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
             for ref in set((yield from self._ledger.records.read_protected(self.journal)).values()):
@@ -289,7 +291,7 @@ class Machine:
                     yield from self._operations.protecting().set(ref, copies.pop(ref.name))
             if copies:
                 yield from self._operations.set_many(service, copies)
-        if (yield from self._changes(new, back=back)):
+        if (yield from self._plan_writes(new, back=back)):
             raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
 
     def _check_unchanged(self, new: Secret) -> Flow[None]:
@@ -302,18 +304,18 @@ class Machine:
             TooLongError: the store cannot hold a new value, and the rotation was undone.
         """
         try:
-            changes = yield from self._changes(new, back=False)
+            changes = yield from self._plan_writes(new, back=False)
             if self.rotated.state is RotationState.MINTED and not self.facts.at_once:  # the old value is still valid
                 yield from check_new_values(self._operations, self.rotated.service, changes)
         except TooLongError:
-            yield from self.backwards()
+            yield from self.roll_back()
             raise
         except ConflictError as error:
-            if (yield from self._later(new)) is not None:
+            if (yield from self._find_newer_value(new)) is not None:
                 error.hint = f"run `{self.rotated.command('--undo')}` to keep that value and cancel this rotation"
             raise
 
-    def _later(self, new: Secret | None) -> Flow[Secret | None]:
+    def _find_newer_value(self, new: Secret | None) -> Flow[Secret | None]:
         """The value that has replaced both since, in the entry and at the target, if there is one."""
         rotated = self.rotated
         is_known = self._driver.facts.answers or rotated.driver == "generated"  # which has no target
@@ -321,7 +323,7 @@ class Machine:
         if new is None or self._force or not (is_known and is_begun):
             return None
         held = yield from self._operations.get(rotated.ref)
-        if held is None or held == new or held == (yield from self._kept(0)):
+        if held is None or held == new or held == (yield from self._read_old_value(0)):
             return None
         return held if (yield from self._driver.verify(held)) else None
 
@@ -336,7 +338,7 @@ class Machine:
         rotated = self.rotated
         held = yield from self._operations.get_many(rotated.service, rotated.names)
         for number, name in enumerate(rotated.names):
-            if held.get(name) == (yield from self._kept(number)):
+            if held.get(name) == (yield from self._read_old_value(number)):
                 hint = (
                     f"run `{rotated.command('--undo')}` to keep the old value, or restore the new value and resume "
                     f"the rotation"
@@ -344,7 +346,7 @@ class Machine:
                 what = f"{name} was set back to the old value, so the old value was not revoked"
                 raise self._error(ConflictError, what, hint)
 
-    def _changes(self, new: Secret, *, back: bool) -> Flow[dict[str, Secret]]:
+    def _plan_writes(self, new: Secret, *, back: bool) -> Flow[dict[str, Secret]]:
         """The values that have to be written, by name.
 
         Raises:
@@ -353,8 +355,8 @@ class Machine:
         rotated, changes = self.rotated, {}
         held = yield from self._operations.get_many(rotated.service, rotated.names)
         for number, name in enumerate(rotated.names):
-            old = yield from self._kept(number)
-            pair = [old, new if number == 0 else (yield from self._following(old, new))]
+            old = yield from self._read_old_value(number)
+            pair = [old, new if number == 0 else (yield from self._apply_to_copy(old, new))]
             before, after = reversed(pair) if back else pair
             now = held.get(name)
             if now == after:
@@ -365,20 +367,20 @@ class Machine:
             changes[name] = after
         return changes
 
-    def _following(self, text: Secret, new: Secret) -> Flow[Secret]:
-        first = yield from self._kept(0)
-        after = following(text.reveal(), first.reveal(), new.reveal())
+    def _apply_to_copy(self, text: Secret, new: Secret) -> Flow[Secret]:
+        first = yield from self._read_old_value(0)
+        after = apply_secret_change(text.reveal(), first.reveal(), new.reveal())
         assert after is not None  # `Rotations.rotate` looked at it
         return Secret(after)
 
     # --- within -----------------------------------------------------------------------------------
 
     @property
-    def _resume(self) -> str:
+    def _resume_command(self) -> str:
         return f"`{self.rotated.command('--resume')}`"
 
     @property
-    def _is_only_one(self) -> bool:
+    def _is_only_valid_value(self) -> bool:
         """Whether the new value has replaced one that is not known here, so that it must not be lost."""
         facts, rotated = self._driver.facts, self.rotated
         return rotated.refused and rotated.touched and not (facts.overlap or facts.at_once)
@@ -394,9 +396,9 @@ class Machine:
         keeps_old = self._driver.facts.overlap and self._waits and not self.rotated.leaked
         return keeps_old and (is_early or not (yield from self._driver.drain(old)))
 
-    def _kept(self, number: int) -> Flow[Secret]:
+    def _read_old_value(self, number: int) -> Flow[Secret]:
         """The value that one of the entries had."""
-        value = yield from self._ledger.kept(self.journal, f"old/{number}")
+        value = yield from self._ledger.read_saved(self.journal, f"old/{number}")
         assert value is not None  # written with the journal
         return value
 
@@ -405,11 +407,11 @@ class Machine:
         self.is_open = False
         yield from self._claims.release()
 
-    def _reach(self, state: RotationState) -> Flow[None]:
+    def _advance_to(self, state: RotationState) -> Flow[None]:
         if state in (RotationState.INSTALLING, RotationState.PUBLISHING, RotationState.REVOKING):
             yield from self._claims.check()
         rotated = self.rotated._replace(state=state, since=self._now)
-        self.journal = yield from self._ledger.advance(self.journal, 0, rotated)
+        self.journal = yield from self._ledger.update_item(self.journal, 0, rotated)
 
     def _error(self, kind: type[StoreError], message: str, hint: str | None = None) -> StoreError:
         return self._operations.error(kind, message, self.rotated.ref, hint=hint)

@@ -1,7 +1,7 @@
 """Revoke an old value at its issuer, by sending it there, without any other login.
 
-Nothing is sent unless a person, or a script on purpose, has asked for exactly that.  Each `Interface` is as its issuer
-documents it:
+Nothing is sent unless a person, or a script on purpose, has asked for exactly that.  Each `RevocationApi` is as its
+issuer documents it:
 
 - GitHub: "Revoke a list of credentials" (docs.github.com/rest/credentials/revoke), and "Get the authenticated user"
 - GitLab: "Self-revoke" (docs.gitlab.com/api/personal_access_tokens)
@@ -22,20 +22,20 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
 
-from ..detection.heuristics import Look, look
+from ..detection.heuristics import Appearance, classify_value
 from ..detection.login import Login
 from ..detection.tokens import find_all
 from ..errors import CorruptError, PlatformError
 from ..flow import Deadline, Flow, Pause
-from ..matching.accesses import holds
-from ..matching.parts import Parts, parts
+from ..matching.accesses import contains_secret
+from ..matching.parts import SecretParts, find_secret_parts
 from ..model import Ref, Secret
-from ..stores.provider import is_alone
-from .rotations import texts_of
+from ..stores.provider import is_user_store
+from .rotations import read_text_values
 
 if TYPE_CHECKING:
     from ..operations import Operations
-    from ..transports.http import Reply
+    from ..transports.http import HttpResponse
 
 
 class RevocationRequest(NamedTuple):
@@ -51,7 +51,7 @@ class RevocationRequest(NamedTuple):
     body: bytes | None = None
 
 
-class Interface(NamedTuple):
+class RevocationApi(NamedTuple):
     """An issuer's API for revoking a token.
 
     Attributes:
@@ -79,7 +79,7 @@ def _bearer(token: str) -> dict[str, str]:
 _JSON: Final = {"Content-Type": "application/json", "Accept": "application/vnd.github+json"}
 _FORM: Final = {"Content-Type": "application/x-www-form-urlencoded"}
 
-_GITHUB: Final = Interface(
+_GITHUB: Final = RevocationApi(
     "GitHub",
     "https://api.github.com",
     lambda token: RevocationRequest(
@@ -87,28 +87,28 @@ _GITHUB: Final = Interface(
     ),
     lambda token: RevocationRequest("GET", "/user", _bearer(token)),
 )
-_GITLAB: Final = Interface(
+_GITLAB: Final = RevocationApi(
     "GitLab",
     "https://gitlab.com",
     lambda token: RevocationRequest("DELETE", "/api/v4/personal_access_tokens/self", {"PRIVATE-TOKEN": token}),
 )
-_SLACK: Final = Interface(
+_SLACK: Final = RevocationApi(
     "Slack",
     "https://slack.com",
     lambda token: RevocationRequest("POST", "/api/auth.revoke", _bearer(token) | _FORM, b""),
 )
-_NPM: Final = Interface(
+_NPM: Final = RevocationApi(
     "npm",
     "https://registry.npmjs.org",
     lambda token: RevocationRequest("DELETE", f"/-/user/token/{quote(token, safe='')}", _bearer(token)),
 )
-_CRATES: Final = Interface(
+_CRATES: Final = RevocationApi(
     "crates.io",
     "https://crates.io",
     lambda token: RevocationRequest("DELETE", "/api/v1/tokens/current", {"Authorization": token}),
     forbidden="the token has scopes (so it cannot revoke itself), or is already revoked",
 )
-_GOOGLE: Final = Interface(
+_GOOGLE: Final = RevocationApi(
     "Google",
     "https://oauth2.googleapis.com",
     lambda token: RevocationRequest("POST", "/revoke", _FORM, f"token={quote(token, safe='')}".encode()),
@@ -116,7 +116,7 @@ _GOOGLE: Final = Interface(
     "secret's new value.",
 )
 
-_BY_MARK: Final = {
+_BY_PREFIX: Final = {
     "ghp_": _GITHUB,
     "github_pat_": _GITHUB,
     "gho_": _GITHUB,
@@ -130,7 +130,9 @@ _BY_MARK: Final = {
 
 
 def is_revoked(status: int, body: bytes) -> bool | None:
-    """Whether an answer to `Interface.revoke` means revoked, or not known to the issuer; ``None`` if it is unclear."""
+    """Whether an answer to `RevocationApi.revoke` means revoked, or not known to the issuer; ``None`` if it
+    is unclear.
+    """
     try:
         said = json.loads(body or b"{}")
     except ValueError:
@@ -148,23 +150,23 @@ def is_revoked(status: int, body: bytes) -> bool | None:
 _UNKNOWN_TO_SLACK: Final = ("invalid_auth", "token_revoked", "token_expired", "account_inactive")
 
 
-_AGAIN: Final = 0.5  # seconds until an issuer that revokes later is asked again
-_PATIENCE: Final = 20.0  # seconds for that
+_POLL_INTERVAL: Final = 0.5  # seconds until an issuer that revokes later is asked again
+_TIMEOUT: Final = 20.0  # seconds for that
 
 
-class Issued(NamedTuple):
+class RevocableToken(NamedTuple):
     """A token, and the API that can revoke it.
 
     Attributes:
         at: the address of the server that it would be sent to.
     """
 
-    interface: Interface
+    interface: RevocationApi
     credential: str
     at: str
 
 
-class Contents(NamedTuple):
+class SecretsInValue(NamedTuple):
     """The secrets in a value.
 
     Attributes:
@@ -172,11 +174,11 @@ class Contents(NamedTuple):
         others: for every other secret, a sentence on how to revoke it.
     """
 
-    issued: list[Issued]
+    issued: list[RevocableToken]
     others: list[str]
 
 
-def find_secrets(value: Secret | None, at: str | None) -> Contents:
+def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
     """All secrets in a value, which counts as revoked only when each of them is.
 
     Args:
@@ -188,19 +190,19 @@ def find_secrets(value: Secret | None, at: str | None) -> Contents:
     text = ""
     with suppress(CorruptError):  # it is no text
         text = "" if value is None else value.reveal()
-    within = parts(text)
+    within = find_secret_parts(text)
     tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_all(each)}
     # a URL with a login is a kind of token too, and its secret is the token within it
     tokens = {
         found: token for found, token in tokens.items() if not any(each in found for each in tokens.keys() - {found})
     }
-    contents = Contents([], [])
+    contents = SecretsInValue([], [])
     for credential, token in tokens.items():
-        interface = next((each for mark, each in _BY_MARK.items() if credential.startswith(mark)), None)
+        interface = next((each for mark, each in _BY_PREFIX.items() if credential.startswith(mark)), None)
         if interface is None:
             contents.others.append(token.revoke)
         else:
-            contents.issued.append(Issued(interface, credential, at or interface.at))
+            contents.issued.append(RevocableToken(interface, credential, at or interface.at))
     if not tokens or _has_other_secret(text, within, tokens):
         contents.others.append(
             f"Revoke {'the other secrets in it with their issuers' if tokens else 'it with its issuer'}."
@@ -208,7 +210,7 @@ def find_secrets(value: Secret | None, at: str | None) -> Contents:
     return contents
 
 
-def _has_other_secret(text: str, within: Parts, tokens: Collection[str]) -> bool:
+def _has_other_secret(text: str, within: SecretParts, tokens: Collection[str]) -> bool:
     """Whether a text may hold a secret besides these tokens."""
     if not within.is_complete:
         return True
@@ -219,15 +221,15 @@ def _has_other_secret(text: str, within: Parts, tokens: Collection[str]) -> bool
     rest = " ".join(inner) if within.is_certain and inner else text
     for token in tokens:
         rest = rest.replace(token, " ")
-    return any(look(word) >= Look.PASSWORD for word in re.split(r"[\s,;:|]+", rest) if word)
+    return any(classify_value(word) >= Appearance.PASSWORD for word in re.split(r"[\s,;:|]+", rest) if word)
 
 
-def revoke(operations: Operations, issued: Issued) -> Flow[bool]:
+def revoke(operations: Operations, issued: RevocableToken) -> Flow[bool]:
     """Have the issuer revoke a credential.
 
     Returns:
         ``False`` if the server does not accept it: it is revoked already, or another server has made it.  See
-        also `Interface.forbidden`.
+        also `RevocationApi.forbidden`.
 
     Raises:
         PlatformError: the server's answer does not tell whether it is revoked.
@@ -239,23 +241,23 @@ def revoke(operations: Operations, issued: Issued) -> Flow[bool]:
     check = None if interface.check is None else interface.check(credential)
     if check is not None and not (yield from _accepts(operations, at, check)):
         return False
-    reply = yield from _asked(operations, at, interface.revoke(credential))
+    reply = yield from _send(operations, at, interface.revoke(credential))
     if reply.status == 403 and interface.forbidden:
         return False
     revoked = is_revoked(reply.status, bytes(reply.body))
     if revoked is None:
-        raise _unclear(at, reply.status)
-    patience = Deadline(_PATIENCE)
+        raise _unknown_outcome_error(at, reply.status)
+    patience = Deadline(_TIMEOUT)
     while revoked and check is not None and (yield from _accepts(operations, at, check)):
         if patience.passed:
             raise PlatformError(
                 f"{at} accepted the revocation request, but the old value is still valid", hint="try again later"
             )
-        yield Pause(_AGAIN)
+        yield Pause(_POLL_INTERVAL)
     return revoked
 
 
-def holders(operations: Operations, ref: Ref, credential: str) -> Flow[list[Ref]]:
+def find_holders(operations: Operations, ref: Ref, credential: str) -> Flow[list[Ref]]:
     """The entries whose value now is a credential, or contains it: their users could no longer log in.
 
     Args:
@@ -264,23 +266,25 @@ def holders(operations: Operations, ref: Ref, credential: str) -> Flow[list[Ref]
     .. versionadded:: 1.4
     """
     operations = operations.internally(f"searched for earlier values of {ref.name}")
-    texts = yield from texts_of(operations, ref.service, everywhere=is_alone(operations.name))
-    return [each for each, text in texts.items() if credential in text or holds(text, [Login(None, credential)])]
+    texts = yield from read_text_values(operations, ref.service, everywhere=is_user_store(operations.name))
+    return [
+        each for each, text in texts.items() if credential in text or contains_secret(text, [Login(None, credential)])
+    ]
 
 
 def _accepts(operations: Operations, at: str, check: RevocationRequest) -> Flow[bool]:
-    status = (yield from _asked(operations, at, check)).status
+    status = (yield from _send(operations, at, check)).status
     if not 200 <= status < 300 and status != 401:
-        raise _unclear(at, status)
+        raise _unknown_outcome_error(at, status)
     return status != 401
 
 
-def _asked(operations: Operations, at: str, call: RevocationRequest) -> Flow[Reply]:
-    from ..transports.http import Client, Http
+def _send(operations: Operations, at: str, call: RevocationRequest) -> Flow[HttpResponse]:
+    from ..transports.http import HttpClient, HttpRequest
 
-    client, deadline = Client(), Deadline(operations.timeout)
+    client, deadline = HttpClient(), Deadline(operations.timeout)
     try:
-        reply: Reply = yield Http(
+        reply: HttpResponse = yield HttpRequest(
             client, call.method, f"{at}{call.target}", deadline, headers=call.headers, body=call.body
         )
         return reply
@@ -288,5 +292,5 @@ def _asked(operations: Operations, at: str, call: RevocationRequest) -> Flow[Rep
         client.close()
 
 
-def _unclear(at: str, status: int) -> PlatformError:
+def _unknown_outcome_error(at: str, status: int) -> PlatformError:
     return PlatformError(f"{at} returned HTTP {status}; the old value may or may not be revoked")

@@ -7,9 +7,9 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 from ..ledger.journal import Codec, Journal, Stage
-from ..ledger.records import Room
+from ..ledger.records import JournalKind
 from ..model import Ref
-from ..model.ref import typed
+from ..model.ref import format_ref_arguments
 from ..model.stored_format import StoredFormat
 
 
@@ -25,7 +25,7 @@ class RotationState(StrEnum):
     REVOKING = "revoking"
 
 
-class Rotated(NamedTuple):
+class RotationRecord(NamedTuple):
     """A credential, the entries that hold it, and how far its rotation is.
 
     Attributes:
@@ -58,7 +58,7 @@ class Rotated(NamedTuple):
 
     def command(self, option: str) -> str:
         """What goes on with this rotation, wherever it is typed: without the entry, it is for the services in use."""
-        return f"fw rotate {option} {typed(self.ref)}"
+        return f"fw rotate {option} {format_ref_arguments(self.ref)}"
 
     @property
     def waits_until(self) -> int | None:
@@ -82,20 +82,20 @@ class Rotated(NamedTuple):
         return self.leaked or self.refused
 
 
-def _decode(document: dict[str, Any]) -> Rotated:
-    return Rotated(**document | {"names": tuple(document["names"]), "state": RotationState(document["state"])})
+def _decode(document: dict[str, Any]) -> RotationRecord:
+    return RotationRecord(**document | {"names": tuple(document["names"]), "state": RotationState(document["state"])})
 
 
 FORMAT: Final = StoredFormat("the rotation record", 1)
-ROOM: Final = Room(
+JOURNAL_KIND: Final = JournalKind(
     "rotations",
     "rotation",
-    Codec(FORMAT, Rotated._asdict, _decode),
+    Codec(FORMAT, RotationRecord._asdict, _decode),
     moved=lambda each, way: each._replace(directory=way(each.directory)),
 )
 
 
-def said(journal: Journal[Rotated]) -> str:
+def describe_state(journal: Journal[RotationRecord]) -> str:
     """The progress of a rotation, in a word."""
     if journal.stage is Stage.DONE:
         return "done"

@@ -12,17 +12,17 @@ from ..errors import ArgumentValueError, ConflictError, CorruptError, HistoryWar
 from ..flow import Flow
 from ..ledger import leaks
 from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import Ledger
-from ..ledger.records import Records, lasting_records
-from ..matching.accesses import accesses, holds, secrets_in
+from ..ledger.ledger import JournalWriter
+from ..ledger.records import JournalReader, open_persistent_journals
+from ..matching.accesses import contains_secret, find_logins, list_contained_secrets
 from ..model import Ref, Secret
 from ..operations import Operations
 from .driver import Checking, Driver, Means
-from .machine import Machine
-from .rotated import ROOM, Rotated, RotationState
+from .machine import RotationMachine
+from .rotated import JOURNAL_KIND, RotationRecord, RotationState
 
 
-class Task(NamedTuple):
+class RotationTask(NamedTuple):
     """A credential to rotate.
 
     Attributes:
@@ -81,56 +81,56 @@ class Rotations:
         self._environment = environment
         self._now = now
         self._ask = ask
-        self._records: Records[Rotated] | None = None
-        self._ledger: Ledger[Rotated] | None = None
+        self._records: JournalReader[RotationRecord] | None = None
+        self._ledger: JournalWriter[RotationRecord] | None = None
 
     # --- looking: nothing is written --------------------------------------------------------------
 
-    def journals(self) -> Flow[list[Journal[Rotated]]]:
+    def journals(self) -> Flow[list[Journal[RotationRecord]]]:
         """The rotations that are under way, and those that can be undone, the earliest first."""
-        return (yield from (yield from self._look()).journals())
+        return (yield from (yield from self._open_reader()).journals())
 
-    def rehearse(self, task: Task) -> Flow[bool]:
+    def check_writable(self, task: RotationTask) -> Flow[bool]:
         """Refuse what `rotate` would refuse, as far as that can be known; returns whether the target accepts the old
         value."""
-        _check_free((yield from self.journals()), task)
-        yield from (yield from self._look()).rehearse()
+        _check_no_open_rotation((yield from self.journals()), task)
+        yield from (yield from self._open_reader()).check_writable()
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        held = yield from self._held(task)
+        held = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
-        yield from _checked(driver, held[0])
+        yield from _check_target(driver, held[0])
         return accepted
 
-    def copies(self, task: Task) -> Flow[list[EntryCopy]]:
+    def find_copies(self, task: RotationTask) -> Flow[list[EntryCopy]]:
         """Further entries that hold the value, or a URL or a document with it, and would keep it.
 
         This reads every entry of the service, and of a vault, which is open by then, all others.  The user has not
         asked for these values, and the audit log shows that.
         """
         operations = self._operations.internally(f"searched for copies of {task.ref.name}")
-        texts = yield from texts_of(operations, task.ref.service, everywhere=operations.name == "vault")
+        texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
         if task.ref not in texts and (yield from operations.find_protected(task.ref.service, [task.ref.name])):
-            for value in (yield from self._held(task)):  # unlocks the key
+            for value in (yield from self._read_values(task)):  # unlocks the key
                 value.wipe()
-            texts = yield from texts_of(operations, task.ref.service, everywhere=operations.name == "vault")
+            texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
         old = texts.pop(task.ref, "")
-        secrets, hosts = secrets_in(old), _hosts(old) | _hosts(str(task.options.get("url", "")))
+        secrets, hosts = list_contained_secrets(old), _find_hosts(old) | _find_hosts(str(task.options.get("url", "")))
         found = []
         for ref, text in texts.items():
-            if not (ref.service == task.ref.service and ref.name in task.also) and holds(text, secrets):
-                others = _hosts(text)
+            if not (ref.service == task.ref.service and ref.name in task.also) and contains_secret(text, secrets):
+                others = _find_hosts(text)
                 found.append(EntryCopy(ref, min(others) if hosts and others and hosts.isdisjoint(others) else None))
         return found
 
-    def rehearse_undo(self, journal: Journal[Rotated], *, force: bool = False) -> Flow[None]:
+    def check_undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[None]:
         """Refuse what `undo` would refuse, as far as that can be known."""
         machine = yield from self._machine(journal, waits=True, force=force)
         if machine.journal.stage is not Stage.UNDOING:
-            yield from self._carried_on(machine, machine.check_back())
+            yield from self._run_machine(machine, machine.check_rollback())
 
     # --- changing -----------------------------------------------------------------------------------
 
-    def rotate(self, task: Task) -> Flow[Journal[Rotated]]:
+    def rotate(self, task: RotationTask) -> Flow[Journal[RotationRecord]]:
         """Put a new value in the place of the old one, at the target and in the store.
 
         Returns:
@@ -142,33 +142,35 @@ class Rotations:
                 as it was.
             StoreError: it was interrupted, and has to be resumed or undone.
         """
-        ledger = yield from self._hold()
-        _check_free((yield from ledger.sweep(self._now)), task)
+        ledger = yield from self._open_writer()
+        _check_no_open_rotation((yield from ledger.drop_expired(self._now)), task)
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        held = yield from self._held(task)
+        held = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
-        yield from _checked(driver, held[0])
-        rotated = Rotated(
+        yield from _check_target(driver, held[0])
+        rotated = RotationRecord(
             service=task.ref.service,
             names=(task.ref.name, *task.also),
             driver=task.driver,
             options=task.options,
             directory=task.directory,
             settling=0 if task.leaked else driver.facts.settling,
-            overlap=0 if task.leaked or not driver.facts.overlap else _either(task.overlap, driver.facts.lasts),
+            overlap=0 if task.leaked or not driver.facts.overlap else _or_default(task.overlap, driver.facts.lasts),
             leaked=task.leaked,
             refused=not accepted,
             state=RotationState.PLANNED,
             since=self._now,
         )
         if task.leaked:
-            yield from leaks.note(self._operations, {task.ref: "reported by hand"}, self._now)
+            yield from leaks.record_leaks(self._operations, {task.ref: "reported by hand"}, self._now)
         kept = {f"old/{number}": value for number, value in enumerate(held)}
         journal = yield from ledger.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
-        machine = Machine(self._operations, ledger, journal, driver, self._now)
-        return (yield from self._carried_on(machine, machine.forwards()))
+        machine = RotationMachine(self._operations, ledger, journal, driver, self._now)
+        return (yield from self._run_machine(machine, machine.run_forward()))
 
-    def resume(self, journal: Journal[Rotated], *, waits: bool = True, force: bool = False) -> Flow[Journal[Rotated]]:
+    def resume(
+        self, journal: Journal[RotationRecord], *, waits: bool = True, force: bool = False
+    ) -> Flow[Journal[RotationRecord]]:
         """Go on with a rotation, or with undoing it, from wherever it is.
 
         Args:
@@ -180,9 +182,9 @@ class Rotations:
         """
         machine = yield from self._machine(journal, waits=waits, force=force)
         back = machine.journal.stage is Stage.UNDOING
-        return (yield from self._carried_on(machine, machine.backwards() if back else machine.forwards()))
+        return (yield from self._run_machine(machine, machine.roll_back() if back else machine.run_forward()))
 
-    def undo(self, journal: Journal[Rotated], *, force: bool = False) -> Flow[bool]:
+    def undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[bool]:
         """Undo a rotation, even one that is done: the target accepts the old value again, and the entries have it.
 
         Returns:
@@ -193,7 +195,7 @@ class Rotations:
             StoreError: it was interrupted, and has to be resumed.
         """
         machine = yield from self._machine(journal, waits=True, force=force)
-        yield from self._carried_on(machine, machine.backwards())
+        yield from self._run_machine(machine, machine.roll_back())
         return not machine.is_overtaken
 
     def close(self) -> None:
@@ -206,30 +208,32 @@ class Rotations:
 
     # --- within -------------------------------------------------------------------------------------
 
-    def _choose_owners(self, rotated: Rotated) -> Flow[dict[str, Ref]]:
-        """Return the ``protected`` argument of `Ledger.begin`: all values or none, as they contain the same secret."""
+    def _choose_owners(self, rotated: RotationRecord) -> Flow[dict[str, Ref]]:
+        """Return the ``protected`` argument of `JournalWriter.begin`: all values or none, as they contain
+        the same secret.
+        """
         if not self._operations.unlocker.keys:  # reading a protected value would have unlocked it
             return {}
         protected = yield from self._operations.find_protected(rotated.service, rotated.names)
         names = [name if name in protected else protected[0] for name in rotated.names] if protected else []
         return {f"old/{number}": Ref(rotated.service, name) for number, name in enumerate(names)}
 
-    def _look(self) -> Flow[Records[Rotated]]:
+    def _open_reader(self) -> Flow[JournalReader[RotationRecord]]:
         if self._records is None:
-            self._records = yield from lasting_records(self._operations, ROOM)
+            self._records = yield from open_persistent_journals(self._operations, JOURNAL_KIND)
         return self._records
 
-    def _hold(self) -> Flow[Ledger[Rotated]]:
-        records = yield from self._look()
+    def _open_writer(self) -> Flow[JournalWriter[RotationRecord]]:
+        records = yield from self._open_reader()
         if self._ledger is None:
-            self._ledger = yield from records.hold()
+            self._ledger = yield from records.open_writer()
         return self._ledger
 
     def _driver(self, ref: Ref, name: str, options: Mapping[str, Any], directory: str) -> Flow[Driver]:
         return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
 
-    def _machine(self, journal: Journal[Rotated], *, waits: bool, force: bool) -> Flow[Machine]:
-        ledger = yield from self._hold()
+    def _machine(self, journal: Journal[RotationRecord], *, waits: bool, force: bool) -> Flow[RotationMachine]:
+        ledger = yield from self._open_writer()
         now = {each.identity: each for each in (yield from ledger.journals())}  # another process may have gone on
         if journal.identity not in now:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
@@ -237,22 +241,22 @@ class Rotations:
         (rotated,) = journal.items
         yield from ledger.records.unlock(journal)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
-        return Machine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
+        return RotationMachine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
 
-    def _carried_on(self, machine: Machine, flow: Flow[None]) -> Flow[Journal[Rotated]]:
+    def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
         """Run a machine; an error names its entry, and the commands that help."""
         try:
             yield from flow
         except StoreError as error:
             error.service, error.name = machine.rotated.ref
             if error.hint is None and machine.is_open:
-                error.hint = _both(machine.rotated)
+                error.hint = _resume_or_undo_hint(machine.rotated)
             raise
         if self._ledger is not None and not machine.is_open:
-            yield from note_ended(self._operations, self._ledger, machine, self._now)
+            yield from record_revoked_values(self._operations, self._ledger, machine, self._now)
         return machine.journal
 
-    def _held(self, task: Task) -> Flow[list[Secret]]:
+    def _read_values(self, task: RotationTask) -> Flow[list[Secret]]:
         """The values of the task's entries, the named one's first.
 
         Raises:
@@ -266,7 +270,7 @@ class Rotations:
         first = held[task.ref.name]
         for name in task.also:
             text = self._operations.text((task.ref.service, name), Secret(held[name].bytes))
-            if not holds(text, secrets_in(first.reveal())):
+            if not contains_secret(text, list_contained_secrets(first.reveal())):
                 raise self._operations.error(
                     ArgumentValueError,
                     f"this secret does not contain the value of {task.ref.name}",
@@ -275,7 +279,7 @@ class Rotations:
         return [held[name] for name in (task.ref.name, *task.also)]
 
 
-def texts_of(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
+def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
     """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
     services = {service}
     if everywhere:
@@ -290,13 +294,13 @@ def texts_of(operations: Operations, service: str, *, everywhere: bool) -> Flow[
     return texts
 
 
-def _checked(driver: Driver, old: Secret) -> Flow[None]:
+def _check_target(driver: Driver, old: Secret) -> Flow[None]:
     """Have a driver look at its target, if it can; see `Checking`."""
     if isinstance(driver, Checking):
         yield from driver.check(old)
 
 
-def _check_free(journals: Sequence[Journal[Rotated]], task: Task) -> None:
+def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: RotationTask) -> None:
     """
     Raises:
         ConflictError: an earlier rotation of one of the task's entries is not finished.
@@ -307,33 +311,35 @@ def _check_free(journals: Sequence[Journal[Rotated]], task: Task) -> None:
         if journal.unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
             raise ConflictError(
                 "the previous rotation of this secret is not finished; nothing was changed",
-                hint=_both(rotated),
-                **_of(rotated),
+                hint=_resume_or_undo_hint(rotated),
+                **_error_context(rotated),
             )
 
 
-def _both(rotated: Rotated) -> str:
+def _resume_or_undo_hint(rotated: RotationRecord) -> str:
     return f"run `{rotated.command('--resume')}` to finish it, or `{rotated.command('--undo')}` to undo it"
 
 
-def _either(given: int | None, usual: int) -> int:
+def _or_default(given: int | None, usual: int) -> int:
     return usual if given is None else given
 
 
-def _of(rotated: Rotated) -> dict[str, str]:
+def _error_context(rotated: RotationRecord) -> dict[str, str]:
     return {"service": rotated.service, "name": rotated.names[0]}
 
 
-def _hosts(text: str) -> set[str]:
+def _find_hosts(text: str) -> set[str]:
     """The servers that a text names with its logins, without their ports."""
-    hosts = {host.rpartition("@")[2] for access in accesses(text) for host in access.hosts}
+    hosts = {host.rpartition("@")[2] for access in find_logins(text) for host in access.hosts}
     if not hosts and "://" in text:
         hosts = {urlsplit(text).netloc.rpartition("@")[2]}
     names = {re.sub(r":[0-9]+\Z", "", host).lower() for host in hosts}
     return {"localhost" if name in ("127.0.0.1", "[::1]") else name for name in names}
 
 
-def note_ended(operations: Operations, ledger: Ledger[Rotated], machine: Machine, now: int) -> Flow[None]:
+def record_revoked_values(
+    operations: Operations, ledger: JournalWriter[RotationRecord], machine: RotationMachine, now: int
+) -> Flow[None]:
     """Write down the values that a finished rotation has ended, for which `scan` then no longer searches.
 
     A rotation that was undone makes them valid again.
@@ -348,10 +354,10 @@ def note_ended(operations: Operations, ledger: Ledger[Rotated], machine: Machine
         for number, name in enumerate(rotated.names):
             ref = Ref(rotated.service, name)
             if stage is Stage.UNDOING:
-                yield from leaks.accept(operations, ref)
-            elif _has_ended(machine):
-                old = yield from ledger.kept(machine.journal, f"old/{number}")
-                yield from leaks.revoke(operations, ref, [] if old is None else [old], now)
+                yield from leaks.clear_revocation(operations, ref)
+            elif _is_old_value_revoked(machine):
+                old = yield from ledger.read_saved(machine.journal, f"old/{number}")
+                yield from leaks.record_revocation(operations, ref, [] if old is None else [old], now)
     except StoreError as error:  # the rotation itself is done
         warn(
             f"could not mark the old value of {rotated.ref} as revoked, so `fw scan` will keep searching for it: "
@@ -360,7 +366,7 @@ def note_ended(operations: Operations, ledger: Ledger[Rotated], machine: Machine
         )
 
 
-def _has_ended(machine: Machine) -> bool:
+def _is_old_value_revoked(machine: RotationMachine) -> bool:
     """Whether the target has refused the old value, or knows only one."""
     facts, rotated = machine.facts, machine.rotated
     if rotated.driver == "aws" and "secret" in rotated.options:

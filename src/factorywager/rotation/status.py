@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..flow import Flow
-from ..ledger.records import Records
+from ..ledger.records import JournalReader
 from ..model import Info, Ref
-from ..project.manifest.policy import Due, due
-from .rotated import ROOM, said
+from ..project.manifest.policy import DueDate, compute_due_date
+from .rotated import JOURNAL_KIND, describe_state
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -29,7 +29,7 @@ class RotationStatus(NamedTuple):
     due: datetime | None
 
 
-def statuses(
+def read_rotation_statuses(
     operations: Operations, infos: Sequence[Info], resolver: Resolver | None
 ) -> Flow[dict[Ref, RotationStatus]]:
     """The entries whose rotation is under way, or which have a date for it.
@@ -40,7 +40,7 @@ def statuses(
 
     .. versionadded:: 1.4
     """
-    states = yield from _under_way(operations)
+    states = yield from _find_in_progress(operations)
     dates = {} if resolver is None else due_dates(infos, resolver)
     return {
         ref: RotationStatus(states.get(ref), dates[ref].at if ref in dates else None)
@@ -48,31 +48,31 @@ def statuses(
     }
 
 
-def _under_way(operations: Operations) -> Flow[dict[Ref, str]]:
-    records = Records.of(operations, ROOM)
+def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
+    records = JournalReader.of(operations, JOURNAL_KIND)
     try:
         journals = yield from records.journals()
     finally:
         records.close()
-    unfinished = [(each.items[0], said(each)) for each in journals if each.unfinished]
+    unfinished = [(each.items[0], describe_state(each)) for each in journals if each.unfinished]
     return {Ref(rotated.service, name): state for rotated, state in unfinished for name in rotated.names}
 
 
-def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, Due]:
+def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
     """The date that the project's file sets for each of these entries.
 
     .. versionadded:: 1.4
     """
     found = {}
-    for declaration, info in kept_here(infos, resolver):
+    for declaration, info in match_stored_declarations(infos, resolver):
         if info is not None:
-            date = due(declaration, info.modified or info.created, info.expires)
+            date = compute_due_date(declaration, info.modified or info.created, info.expires)
             if date is not None:
                 found[Ref(info.service, info.name)] = date
     return found
 
 
-def kept_here(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
+def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
     """The declarations whose values the project's own store keeps, each with that one of the entries, if it is there.
 
     .. versionadded:: 1.4
@@ -81,4 +81,4 @@ def kept_here(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Decla
     for declaration in resolver.manifest.declarations.values():
         keeper = resolver.destination(declaration)
         if keeper is not None and keeper.operations.store is resolver.operations.store:
-            yield declaration, next((entries[each] for each in keeper.refs(declaration) if each in entries), None)
+            yield declaration, next((entries[each] for each in keeper.list_refs(declaration) if each in entries), None)

@@ -11,59 +11,59 @@ from typing import Final
 from ..detection.login import Login
 from ..errors import ArgumentValueError, CorruptError
 from ..flow import Flow
-from ..matching.accesses import accesses, with_login
-from ..matching.parts import Part, parts
+from ..matching.accesses import find_logins, replace_login
+from ..matching.parts import SecretPart, find_secret_parts
 from ..model import Secret
 from .driver import Driver
 
-MEMBER: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}
+MEMBER_OPTION: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}
 
 
-def secret_of(value: Secret, member: str | None = None) -> Secret:
+def extract_secret(value: Secret, member: str | None = None) -> Secret:
     """The secret in an entry: one within it, or all of it.
 
     Args:
-        member: its name; see `Part.name`.
+        member: its name; see `SecretPart.name`.
 
     Raises:
         ArgumentValueError: there is none, or there are several.
     """
-    found = _found(_text(value), member)
+    found = _find_secret_parts(_text(value), member)
     return value if found is None else Secret(found[0].text)
 
 
-def with_secret(value: Secret, secret: Secret, member: str | None = None) -> Secret:
+def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> Secret:
     """The entry with a new secret in that place; a new document replaces all of it.
 
     Raises:
-        ArgumentValueError: as `secret_of`; or the place cannot hold it.
+        ArgumentValueError: as `extract_secret`; or the place cannot hold it.
     """
     text, new = _text(value), _text(secret)
-    found = _found(text, member)
-    if found is None or parts(new).is_certain:
+    found = _find_secret_parts(text, member)
+    if found is None or find_secret_parts(new).is_certain:
         return secret
     names = {part.name for part in found}
     is_public = member is not None
     while part := next(
-        (each for each in parts(text, public=is_public) if each.name in names and each.text != new), None
+        (each for each in find_secret_parts(text, public=is_public) if each.name in names and each.text != new), None
     ):
         text = part.put(new)
     return Secret(text)
 
 
-def with_access(text: str, login: Login, member: str | None = None) -> str:
+def replace_credentials(text: str, login: Login, member: str | None = None) -> str:
     """An entry's text with this login in the place of the one that it has; a password alone is replaced.
 
     Raises:
-        ArgumentValueError: as `with_secret`.
+        ArgumentValueError: as `replace_secret`.
     """
-    found = [access for access in accesses(text) if access.is_certain and member in (None, access.name)]
+    found = [access for access in find_logins(text) if access.is_certain and member in (None, access.name)]
     own = [access for access in found if access.login.user in (None, login.user)] or found
     if not own:
-        return with_secret(Secret(text), Secret(login.password), member).reveal()
+        return replace_secret(Secret(text), Secret(login.password), member).reveal()
     if len({access.login for access in own}) > 1:
-        raise several([access.name for access in own])
-    return with_login(text, own[0].login, login)
+        raise ambiguous_secret_error([access.name for access in own])
+    return replace_login(text, own[0].login, login)
 
 
 def _text(value: Secret) -> str:
@@ -74,13 +74,13 @@ def _text(value: Secret) -> str:
         return ""
 
 
-def _found(text: str, member: str | None) -> list[Part] | None:
+def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None:
     """The places that have the secret; ``None`` if all of the text is one.
 
     Raises:
-        ArgumentValueError: see `secret_of`.
+        ArgumentValueError: see `extract_secret`.
     """
-    every = parts(text, public=member is not None)
+    every = find_secret_parts(text, public=member is not None)
     if not every.is_certain or text.startswith("-----BEGIN "):
         return None
     # what holds another one in the same place, such as the login that docker has in base64, follows it
@@ -92,32 +92,32 @@ def _found(text: str, member: str | None) -> list[Part] | None:
             "the secret is a document or URL that contains no password or token"
             if member is None
             else f"the secret has no credential field named {member}",
-            hint=f"choose one of: {_listed(part.name for part in inner)}"
+            hint=f"choose one of: {_join_names(part.name for part in inner)}"
             if inner
             else "run `fw edit NAME` to view or change the whole value",
         )
     if len({part.text for part in found}) > 1:
-        raise several([part.name for part in found])
+        raise ambiguous_secret_error([part.name for part in found])
     return found
 
 
-def several(names: Iterable[str]) -> ArgumentValueError:
+def ambiguous_secret_error(names: Iterable[str]) -> ArgumentValueError:
     """The error for an entry with several secrets."""
     return ArgumentValueError(
-        f"the secret contains several credentials: {_listed(names)}",
+        f"the secret contains several credentials: {_join_names(names)}",
         hint="specify which one to rotate (options=member=NAME)",
     )
 
 
-def _listed(names: Iterable[str]) -> str:
+def _join_names(names: Iterable[str]) -> str:
     return ", ".join(dict.fromkeys(names))
 
 
-class Within:
+class EmbeddedSecretDriver:
     """Wraps a driver that handles a bare secret, so that it works on an entry with the secret embedded in it.
 
     Args:
-        member: see `secret_of`.
+        member: see `extract_secret`.
     """
 
     def __init__(self, driver: Driver, member: str | None) -> None:
@@ -132,7 +132,11 @@ class Within:
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         secret = self._secret(old)
         new = yield from self._driver.mint(secret, identity)
-        return new if secret is old and parts(_text(new)).is_certain else with_secret(old, new, self._member)
+        return (
+            new
+            if secret is old and find_secret_parts(_text(new)).is_certain
+            else replace_secret(old, new, self._member)
+        )
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         return self._driver.install(self._secret(new), None if old is None else self._secret(old))
@@ -148,7 +152,7 @@ class Within:
 
     def _secret(self, value: Secret) -> Secret:
         try:
-            return secret_of(value, self._member)
+            return extract_secret(value, self._member)
         except ArgumentValueError:
             if self.facts.by_hand:  # a person who types a whole document has chosen
                 return value

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 from ..errors import ConflictError, FallbackWarning, warn
 from ..flow import Flow
 from ..model.named_tuple import NamedTuple
-from ..project.delivery import visible, withheld
-from ..project.manifest.delivered import end_in_file
-from ..project.outcome import ValueOutcome, wipe
-from .environment import spelled
+from ..project.delivery import list_deliverable, list_withheld
+from ..project.manifest.delivered import get_required_newline
+from ..project.outcome import ValueOutcome, wipe_outcomes
+from .environment import encode_name
 
 if TYPE_CHECKING:
-    from ..project.dotenv.delivery import Request
-    from ..project.manifest.compiled import File, Manifest
+    from ..project.dotenv.delivery import DeliveryRequest
+    from ..project.manifest.compiled import DeliveryFile, Manifest
     from ..project.resolver import Resolver
 
 
@@ -33,12 +33,12 @@ class DeclaredValues(NamedTuple):
         is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
         settings: those of its dotenv files, unless they are left to a loader.
         spellings: the names as the project has them; see `respell_names`.
-        choice, services: for the record; see `record.describe_choice` and `Delivery.services`.
+        choice, services: for the record; see `record.describe_choice` and `DotenvDelivery.services`.
         replaced: the variables that `fw` has set before and that must not stay.
     """
 
     values: Mapping[bytes, bytes]
-    files: Sequence[tuple[File, bytes]]
+    files: Sequence[tuple[DeliveryFile, bytes]]
     secret: Mapping[bytes, bytes]
     withheld: Sequence[bytes]
     known: Collection[bytes] = ()
@@ -60,16 +60,20 @@ def match_declared(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
         return names
     every = manifest.declarations
     known = dict.fromkeys([*every, *(each.file.variable for each in every.values() if each.file)])
-    return [match for name in names for match in [each for each in known if spelled(each) == spelled(name)] or [name]]
+    return [
+        match
+        for name in names
+        for match in [each for each in known if encode_name(each) == encode_name(name)] or [name]
+    ]
 
 
-def chosen(
+def select_declared(
     manifest: Manifest, scope: str | None, only: Iterable[str], besides: Iterable[str], level: str = "run"
 ) -> list[str]:
     """The declared variables that a program may see.
 
     Args:
-        level: see `visible`.
+        level: see `list_deliverable`.
         only: the only variables that it is given, declared or not; all if empty.  A value that is delivered as a file
             has two names: its declaration's, and the variable that holds the path.
         besides: variables that it may not see, declared or not.
@@ -84,15 +88,15 @@ def chosen(
     admitted = [name for name in only if name in every]
     if only and not admitted:
         return []
-    return visible(manifest, level, scope, admitted, excluded)
+    return list_deliverable(manifest, level, scope, admitted, excluded)
 
 
-def declared(
+def resolve_declared(
     resolver: Resolver,
     names: Sequence[str],
     *,
     ask: bool,
-    imported: Request | None = None,
+    imported: DeliveryRequest | None = None,
     shown: Callable[[ValueOutcome], ValueOutcome] = lambda outcome: outcome,
 ) -> Flow[DeclaredValues]:
     """Find the values.
@@ -107,9 +111,9 @@ def declared(
     manifest = resolver.manifest
     delivery = None
     if imported is not None:
-        from ..project.dotenv.delivery import Delivery
+        from ..project.dotenv.delivery import DotenvDelivery
 
-        delivery = Delivery(resolver, imported)
+        delivery = DotenvDelivery(resolver, imported)
     callers_first = imported is not None and imported.callers_first
     outcomes = yield from resolver.resolve_for_program(names, mint=True, ask=ask, callers_first=callers_first)
     if resolver.is_nested:
@@ -117,47 +121,47 @@ def declared(
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
     values: dict[bytes, bytes] = {}
     files, secret, spellings = [], {}, list[str]()
-    known = {*map(spelled, names)}
+    known = {*map(encode_name, names)}
     try:
-        resolver.require(outcomes if delivery is None else delivery.excuse(outcomes))
+        resolver.require(outcomes if delivery is None else delivery.relax_requirements(outcomes))
         for name, outcome in outcomes.items():
             if outcome.value is None:
                 continue
             with outcome.value.bytes as view:
                 text = bytes(view)
-            variable, file = spelled(name), outcome.declaration.file
+            variable, file = encode_name(name), outcome.declaration.file
             if file is None:
                 if values.setdefault(variable, text) != text:
-                    other = next(each for each in spellings if spelled(each) == variable)
+                    other = next(each for each in spellings if encode_name(each) == variable)
                     raise ConflictError(
                         f"{other} and {name} have different values, but are the same variable on Windows",
                         hint="rename one of them in factorywager.toml",
                     )
             else:
-                files.append((file, text + end_in_file(text)))
-                known.add(spelled(file.variable))
+                files.append((file, text + get_required_newline(text)))
+                known.add(encode_name(file.variable))
             spellings += [name] if file is None else [name, file.variable]
             if outcome.declaration.secret:
                 secret[variable] = text
     finally:
-        wipe(outcomes)
-    hidden = [spelled(name) for name in withheld(manifest, names)]
+        wipe_outcomes(outcomes)
+    hidden = [encode_name(name) for name in list_withheld(manifest, names)]
     replaced = resolver.inheritance.list_replaced(resolver) if resolver.is_nested else ()
     if delivery is None:
         choice = resolver.describe_choice()
         return DeclaredValues(
             values, files, secret, hidden, known, values, spellings=spellings, choice=choice, replaced=replaced
         )
-    texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(spelled(name))) is not None}
-    yield from delivery.arrange(texts)
+    texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(encode_name(name))) is not None}
+    yield from delivery.compute_variables(texts)
     settings = delivery.read_settings(texts)
     return DeclaredValues(
         _encode(delivery.variables),
         files,
         secret | _encode(delivery.name_secrets(taken=outcomes)),
-        [*hidden, *map(spelled, delivery.unset)],
-        {*known, *map(spelled, delivery.known)},
-        {spelled(name): values[spelled(name)] for name in texts if name not in resolver.dotenv.by_name},
+        [*hidden, *map(encode_name, delivery.unset)],
+        {*known, *map(encode_name, delivery.known)},
+        {encode_name(name): values[encode_name(name)] for name in texts if name not in resolver.dotenv.by_name},
         is_imported=bool(resolver.dotenv.by_name),
         settings=_encode(settings),
         spellings=[*settings, *spellings, *delivery.variables],
@@ -174,4 +178,4 @@ def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:
 
 
 def _encode(variables: Mapping[str, str]) -> dict[bytes, bytes]:
-    return {spelled(name): os.fsencode(value) for name, value in variables.items()}
+    return {encode_name(name): os.fsencode(value) for name, value in variables.items()}

@@ -15,7 +15,7 @@ from typing import Final
 from ..model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD
 
 # Variables that programs need to run at all, and others that reveal no secret (POSIX, 8.3; the XDG base directories).
-_PLAIN: Final = frozenset(
+_BASIC_VARIABLES: Final = frozenset(
     b"COLORTERM COLUMNS DISPLAY HOME LANG LINES LOGNAME NO_COLOR PATH PWD SHELL TEMP TERM TMP TMPDIR TZ USER "
     b"WAYLAND_DISPLAY XDG_CACHE_HOME XDG_CONFIG_HOME XDG_DATA_HOME XDG_RUNTIME_DIR XDG_STATE_HOME "
     b"WSL_DISTRO_NAME WSL_INTEROP "
@@ -33,8 +33,10 @@ _STASHES: Final = (
     b"__FNOX_SESSION",
 )
 
-_SHORTEST: Final = 4  # bytes of a value that is looked for in a stash; a shorter one stands in any text by chance
-_LONGEST_STASH: Final = 1 << 24  # bytes, unpacked
+_MIN_VALUE_BYTES: Final = (
+    4  # bytes of a value that is looked for in a stash; a shorter one stands in any text by chance
+)
+_MAX_STASH_BYTES: Final = 1 << 24  # bytes, unpacked
 
 _PREFIX: Final = PREFIX.encode()
 _PUBLIC: Final = frozenset(
@@ -42,15 +44,15 @@ _PUBLIC: Final = frozenset(
 )
 
 
-def inherited() -> Mapping[bytes, bytes]:
-    """The environment of this process, with the names as `spelled` has them."""
+def read_own_environment() -> Mapping[bytes, bytes]:
+    """The environment of this process, with the names as `encode_name` has them."""
     if sys.platform == "win32":
         return {os.fsencode(name): os.fsencode(value) for name, value in os.environ.items()}
     else:
         return os.environb
 
 
-def is_filtered(parent: int) -> bool:
+def may_be_filtered(parent: int) -> bool:
     """Whether the parent process runs behind the broker, or is an agent that has started us as an MCP server."""
     try:
         with open(f"/proc/{parent}/environ", "rb") as file:
@@ -67,7 +69,7 @@ def is_filtered(parent: int) -> bool:
         return False
 
 
-def spelled(name: str) -> bytes:
+def encode_name(name: str) -> bytes:
     """A variable's name as it is compared: on Windows in capitals, which `respell_names` undoes."""
     return os.fsencode(name.upper()) if os.name == "nt" else name.encode("utf-8", "surrogateescape")
 
@@ -83,7 +85,7 @@ def respell_names(variables: dict[bytes, bytes], spellings: Collection[str]) -> 
         return variables
 
 
-def environment(
+def build_environment(
     parent: Mapping[bytes, bytes],
     given: Mapping[bytes, bytes],
     withheld: Collection[bytes] = (),
@@ -98,45 +100,45 @@ def environment(
         withheld: variables that the program may not see, even if its caller sets them.
         inherit: whether the program gets the caller's environment; without that, only what every program needs.
     """
-    made = {name: value for name, value in parent.items() if _passes(name) and (inherit or _is_plain(name))}
+    variables = {name: value for name, value in parent.items() if _is_passed_on(name) and (inherit or _is_basic(name))}
     for name in parent.get(WITHHELD.encode(), b"").split(b","):
-        made.pop(name, None)
-    made.update(given)
+        variables.pop(name, None)
+    variables.update(given)
     for name in withheld:
-        made.pop(name, None)
-    stashes = [name for name in _STASHES if name in made and name not in given]
+        variables.pop(name, None)
+    stashes = [name for name in _STASHES if name in variables and name not in given]
     if stashes:
         names = {*given, *withheld}
         values = {
             value
             for value in (*given.values(), *(parent.get(name, b"") for name in withheld))
-            if len(value) >= _SHORTEST
+            if len(value) >= _MIN_VALUE_BYTES
         }
         for stash in stashes:
-            if _holds(made[stash], names, values):
-                del made[stash]
-    return made
+            if _stash_mentions(variables[stash], names, values):
+                del variables[stash]
+    return variables
 
 
-def _passes(name: bytes) -> bool:
+def _is_passed_on(name: bytes) -> bool:
     """Whether a variable of the caller's is none of this program's own, or a public one."""
     return not name.startswith(_PREFIX) or name in _PUBLIC
 
 
-def _is_plain(name: bytes) -> bool:
-    return name in _PLAIN or name.startswith((b"LC_", _PREFIX))
+def _is_basic(name: bytes) -> bool:
+    return name in _BASIC_VARIABLES or name.startswith((b"LC_", _PREFIX))
 
 
-def _holds(stash: bytes, names: Collection[bytes], values: Collection[bytes]) -> bool:
+def _stash_mentions(stash: bytes, names: Collection[bytes], values: Collection[bytes]) -> bool:
     """Whether a stash mentions a variable or a value; one that cannot be read may."""
-    text = _unpacked(stash)
+    text = _decompress_stash(stash)
     if text is None or any(each in text for each in values):
         return True
     text = text.upper() if os.name == "nt" else text
     return any(each in text for each in names)
 
 
-def _unpacked(stash: bytes) -> bytes | None:
+def _decompress_stash(stash: bytes) -> bytes | None:
     """The contents of a stash: JSON as it is, or compressed and in base64, as direnv and mise write it."""
     if stash[:1] in (b"{", b"["):
         return stash
@@ -144,16 +146,16 @@ def _unpacked(stash: bytes) -> bytes | None:
     from zlib import decompressobj, error
 
     try:
-        packed = b64decode(stash + b"=" * (-len(stash) % 4), altchars=b"-_" if {*b"-_"} & {*stash} else None)
-        unpacking = decompressobj()
-        text = unpacking.decompress(packed, _LONGEST_STASH)
+        compressed = b64decode(stash + b"=" * (-len(stash) % 4), altchars=b"-_" if {*b"-_"} & {*stash} else None)
+        decompressor = decompressobj()
+        text = decompressor.decompress(compressed, _MAX_STASH_BYTES)
     except (ValueError, error):
         return None
-    return text if unpacking.eof else None
+    return text if decompressor.eof else None
 
 
-def is_secret(name: bytes, value: bytes) -> bool:
+def looks_secret(name: bytes, value: bytes) -> bool:
     """Whether a variable looks as if its value were a secret."""
-    from ..formats.classification import suspect
+    from ..formats.classification import find_suspicion
 
-    return suspect(name.decode(errors="replace"), value.decode(errors="replace")) is not None
+    return find_suspicion(name.decode(errors="replace"), value.decode(errors="replace")) is not None

@@ -12,21 +12,21 @@ if TYPE_CHECKING:
     from .resources import RunResources
 
 
-def carry_out(plan: RunPlan, resources: RunResources) -> int:
+def execute_plan(plan: RunPlan, resources: RunResources) -> int:
     """Run the command, and return its exit status.  If nothing is left to do beside it, this process becomes it."""
     session = resources.session
     if resources.leases is not None and not resources.leases.leases:
         resources.end_leases()
-    has_work_left = resources.is_lasting or resources.holder is not None or resources.request.contain or plan.masks
-    becomes_it = not (sys.platform == "win32" or has_work_left)
+    has_work_left = resources.may_replan or resources.value_files is not None or resources.request.contain or plan.masks
+    replaces_process = not (sys.platform == "win32" or has_work_left)
     try:
-        program = resources.make_program(plan.given, becomes_it=becomes_it)
-        if not resources.is_lasting:
+        program = resources.make_program(plan.given, becomes_it=replaces_process)
+        if not resources.may_replan:
             session.close()
-        if becomes_it:
-            if resources.of_npm is not None:
-                resources.of_npm.hand_over()
-            session.become(program, inherits_files=resources.of_npm is not None)
+        if replaces_process:
+            if resources.npm_files is not None:
+                resources.npm_files.hand_over()
+            session.exec_program(program, inherits_files=resources.npm_files is not None)
         return _supervise(plan, program, resources)
     except NotStartedError as error:
         session.output.failure(str(error), error.hint)
@@ -36,8 +36,8 @@ def carry_out(plan: RunPlan, resources: RunResources) -> int:
 def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
     from .supervised import SupervisedCommand
 
-    if resources.is_lasting:
-        resources.session.stop_asking()
+    if resources.may_replan:
+        resources.session.disable_prompts()
     if resources.leases is not None:
         resources.leases.begin()
     if resources.watch is not None:

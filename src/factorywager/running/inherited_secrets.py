@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-_SHORTEST: Final = 16  # bytes; a shorter value, such as the password "postgres", may be in other variables by chance
+_MIN_VALUE_BYTES: Final = (
+    16  # bytes; a shorter value, such as the password "postgres", may be in other variables by chance
+)
 
 
 def replace_copies(variables: Mapping[bytes, bytes], placeholders: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
@@ -17,6 +19,6 @@ def replace_copies(variables: Mapping[bytes, bytes], placeholders: Mapping[bytes
     changed: dict[bytes, bytes] = {}
     for real in sorted(placeholders, key=len, reverse=True):  # a URL before the password in it
         for name, value in {**variables, **changed}.items():
-            if len(real) >= _SHORTEST and real in value:
+            if len(real) >= _MIN_VALUE_BYTES and real in value:
                 changed[name] = value.replace(real, placeholders[real])
     return changed

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import FactoryWagerError
 from ..flow.blocking import run
-from ..transports.supervision.child import in_background
+from ..transports.supervision.child import start_background_thread
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..leases.leases import Leases
+    from ..leases.leases import LeaseManager
 
-_LAST_WAIT: Final = 10.0  # seconds for a renewal that is under way
-_BEFORE_NEXT_TRY: Final = 5.0  # seconds, when there is no new lease yet
+_SHUTDOWN_TIMEOUT: Final = 10.0  # seconds for a renewal that is under way
+_RETRY_DELAY: Final = 5.0  # seconds, when there is no new lease yet
 
 
 class LeaseRenewal:
@@ -25,47 +25,47 @@ class LeaseRenewal:
         again: has the command get the values of new leases, by a new start if need be; ``None`` if it cannot.
     """
 
-    def __init__(self, leases: Leases, again: Callable[[], object] | None = None) -> None:
+    def __init__(self, leases: LeaseManager, again: Callable[[], object] | None = None) -> None:
         self.leases = leases
-        self._again = again
+        self._refresh = again
         self._ended = threading.Event()
         self._thread: threading.Thread | None = None
 
     def begin(self) -> None:
         """Renew the leases from now on: the command is about to start."""
-        self._thread = in_background(self._renew, "leases")
+        self._thread = start_background_thread(self._renew, "leases")
 
     def end(self) -> None:
         """Revoke them.  Safe to call twice."""
         self._ended.set()
         if self._thread is not None:
-            self._thread.join(_LAST_WAIT)
+            self._thread.join(_SHUTDOWN_TIMEOUT)
             self._thread = None
-        run(self.leases.give_back())
+        run(self.leases.revoke_all())
 
     def _renew(self) -> None:
-        while not self._ended.wait(self.leases.pause()):
-            if self._again is None:
+        while not self._ended.wait(self.leases.seconds_until_renewal()):
+            if self._refresh is None:
                 run(self.leases.renew())
                 continue
             for source in run(self.leases.renew("requesting a new one for the command")):
-                self.leases.outdate(source)
-                self._replace(self._again)
-                run(self.leases.end_outdated())
+                self.leases.retire(source)
+                self._replace(self._refresh)
+                run(self.leases.revoke_retired())
 
     def _replace(self, again: Callable[[], object]) -> None:
         """Have the command get a new lease, as soon as there is one."""
-        told = ""
+        last_message = ""
         while True:
             try:
                 again()
                 return
             except FactoryWagerError as error:
-                if error.message != told:
-                    told = error.message
+                if error.message != last_message:
+                    last_message = error.message
                     hint = f"; {error.hint}" if error.hint else ""
                     self.leases.report(
-                        f"cannot replace the lease, so the command keeps its current values: {told}{hint}"
+                        f"cannot replace the lease, so the command keeps its current values: {last_message}{hint}"
                     )
-            if self._ended.wait(_BEFORE_NEXT_TRY):
+            if self._ended.wait(_RETRY_DELAY):
                 return

@@ -8,23 +8,23 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib.util import find_spec
 from typing import Any, Final
 
-from ..matching.anchors import Piece
-from ..matching.hidden import SHORTEST, Hidden, hidden
-from ..matching.masker import Finder, Masker, Plain, bracketed
-from .environment import is_secret, respell_names
-from .preparation import Prepared
+from ..matching.anchors import SearchPattern
+from ..matching.hidden import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
+from ..matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
+from .environment import looks_secret, respell_names
+from .preparation import ChildEnvironment
 
-_CALL: Final = 100  # the fixed cost of one search, as the number of bytes that could be searched in that time
+_CALL_OVERHEAD: Final = 100  # the fixed cost of one search, as the number of bytes that could be searched in that time
 # Without the engine a megabyte takes 20 ms, and 1 ms more for each value (x86-64, CPython 3.11).
 _PER_MEGABYTE: Final = 0.020
 _PER_VALUE: Final = 0.001
-_FEW: Final = 5  # values for which no engine is needed
+_MAX_WITHOUT_ENGINE: Final = 5  # values for which no engine is needed
 # With fewer texts Vectorscan makes smaller tables (`chooseEngine` in its fdr_engine_description.cpp), which rule out so
 # little that the search takes up to three times as long.
-_LEAST: Final = 300
+_MIN_PATTERNS: Final = 300
 
 
-class Masking:
+class OutputMasking:
     """The values that are hidden in the streams of one program.
 
     Args:
@@ -34,14 +34,14 @@ class Masking:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, prepared: Prepared, mask: str | None = None) -> None:
+    def __init__(self, prepared: ChildEnvironment, mask: str | None = None) -> None:
         values = {
-            **{name: value for name, value in prepared.written.items() if is_secret(name, value)},
+            **{name: value for name, value in prepared.written.items() if looks_secret(name, value)},
             **prepared.secret,
         }
         named = respell_names(values, prepared.spellings)
         self._values = {name.decode(errors="backslashreplace"): value for name, value in named.items()}
-        self._mask: Callable[[str], bytes] = bracketed
+        self._mask: Callable[[str], bytes] = format_mask
         if mask is not None:
             text = mask.encode("utf-8", "surrogateescape")
             self._mask = lambda name: text
@@ -50,51 +50,51 @@ class Masking:
     @property
     def too_short(self) -> list[str]:
         """The names whose values are not hidden: they stand in any text by chance."""
-        return [name for name, value in self._values.items() if value and len(value) < SHORTEST]
+        return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
 
     @property
     def advice(self) -> str | None:
         """A note on the speed of masking without the engine of `scan`; ``None`` if it is there, or hardly needed."""
-        if len(self._values) <= _FEW or find_spec("hyperscan") is not None:
+        if len(self._values) <= _MAX_WITHOUT_ENGINE or find_spec("hyperscan") is not None:
             return None
         speed = max(1, round(1 / (_PER_MEGABYTE + _PER_VALUE * len(self._values))))
-        from ..model.installation import with_extra
+        from ..model.installation import format_extra_hint
 
         slow = f"without the `scan` extra, masking limits the command's output to about {speed} MB/s"
-        return f"{slow}; {with_extra('scan')}"
+        return f"{slow}; {format_extra_hint('scan')}"
 
-    def masker(self, stream: str) -> Masker:
+    def create_masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
-        made = Masker(list_forms(self._values), finder(), self._mask, keeps_utf_16=True)
-        self._maskers.append((stream, made))
-        return made
+        masker = Masker(list_forms(self._values), choose_finder(), self._mask, keeps_utf_16=True)
+        self._maskers.append((stream, masker))
+        return masker
 
     @property
-    def hidden(self) -> Counter[tuple[str, str]]:
+    def masked_counts(self) -> Counter[tuple[str, str]]:
         """The number of times that each value was hidden, by its name and the stream's."""
         return Counter(
             {(name, stream): count for stream, masker in self._maskers for name, count in masker.hidden.items()}
         )
 
 
-def list_forms(values: Mapping[str, bytes]) -> list[Hidden]:
+def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     """The forms to mask; on Windows also in the legacy encodings that cmd.exe and Python, say, use for pipes."""
-    forms = [*hidden(values)]
+    forms = [*list_masked_forms(values)]
     if sys.platform == "win32":
         from ..transports.supervision.windows_streams import encode_in_code_pages
 
         for name, value in values.items():
             for encoded in encode_in_code_pages(value):
-                forms += hidden({name: encoded})
+                forms += list_masked_forms({name: encoded})
     return forms
 
 
-def finder() -> Callable[[Sequence[Piece]], Finder]:
+def choose_finder() -> Callable[[Sequence[SearchPattern]], PatternFinder]:
     """The engine of `scan`, if it is installed and pays; else a search for each text by itself."""
-    return Plain if find_spec("hyperscan") is None else Late
+    return PurePythonFinder if find_spec("hyperscan") is None else LazyEngineFinder
 
 
-class Late:
+class LazyEngineFinder:
     """Searches for each text separately, and switches to `MaskEngine` once there is enough output.
 
     That takes 20 ms for a few hundred texts, as long as a megabyte without it, and most programs print little.
@@ -105,14 +105,14 @@ class Late:
 
     __slots__ = ("_find", "_left", "_pieces")
 
-    def __init__(self, pieces: Sequence[Piece], worth: int = 1 << 20) -> None:
+    def __init__(self, pieces: Sequence[SearchPattern], worth: int = 1 << 20) -> None:
         self._pieces = pieces
-        self._find: Finder = Plain(pieces)
+        self._find: PatternFinder = PurePythonFinder(pieces)
         self._left = worth
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         if self._left > 0:
-            self._left -= len(data) + _CALL
+            self._left -= len(data) + _CALL_OVERHEAD
             if self._left <= 0:
                 self._find = MaskEngine(self._pieces)
         return self._find(data)
@@ -123,13 +123,13 @@ class MaskEngine:
 
     __slots__ = ("_database", "_found", "_note")
 
-    def __init__(self, pieces: Sequence[Piece]) -> None:
-        from ..scan.vectorscan import compiled
+    def __init__(self, pieces: Sequence[SearchPattern]) -> None:
+        from ..scan.vectorscan import compile_patterns
 
-        added = [_filler(number) for number in range(_LEAST - len(pieces))]
+        added = [_make_filler(number) for number in range(_MIN_PATTERNS - len(pieces))]
         expressions = [piece.expression for piece in (*pieces, *added)]
         in_either_case = [piece.either_case for piece in (*pieces, *added)]
-        self._database: Any = compiled(expressions, in_either_case) if pieces else None
+        self._database: Any = compile_patterns(expressions, in_either_case) if pieces else None
         self._found: list[tuple[int, int]] = []
         found = self._found
 
@@ -146,6 +146,6 @@ class MaskEngine:
         return self._found[:]
 
 
-def _filler(number: int) -> Piece:
+def _make_filler(number: int) -> SearchPattern:
     """A text that hardly any data has: in UTF-8, none."""
-    return Piece(bytes((128 + number % 128, 128 + number // 128)) * 4)
+    return SearchPattern(bytes((128 + number % 128, 128 + number // 128)) * 4)

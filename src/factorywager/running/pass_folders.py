@@ -31,7 +31,7 @@ _COMMANDS: Final = StoreCommands(
 _SPECIAL: Final = re.compile(r"[%\x00-\x1f\x7f]|(?:^|(?<=/))[-.]")
 
 
-class PassFolders:
+class PassExporter:
     """Adds entries to a `pass` store, without overwriting any.
 
     Args:
@@ -56,7 +56,7 @@ class PassFolders:
         Raises:
             StoreError: `pass` cannot be run, or did not end.
         """
-        own = Ref(_escaped(ref.service), _escaped(ref.name).replace("/", "%2F"))
+        own = Ref(_escape(ref.service), _escape(ref.name).replace("/", "%2F"))
         place = f"{self._root}{os.sep}{own}.gpg"
         if _exists(place):
             try:
@@ -74,7 +74,7 @@ class PassFolders:
         return None if _exists(place) else "pass did not save the secret"
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     return _SPECIAL.sub(lambda found: f"%{ord(found[0]):02X}", text)
 
 

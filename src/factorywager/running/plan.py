@@ -9,18 +9,18 @@ from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
 from ..model.settings import BROKER, PROFILE
 from ..project import current
-from .environment import inherited, spelled
-from .preparation import Prepared, Wish, prepare
-from .recording import Recording
-from .references import references, unread
+from .environment import encode_name, read_own_environment
+from .preparation import ChildEnvironment, EnvironmentRequest, prepare_environment
+from .recording import OriginTracker
+from .references import find_references, find_unresolved_in_dotenv
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ..model import Ref
-    from ..project.manifest.compiled import File
+    from ..project.manifest.compiled import DeliveryFile
     from ..project.project import Project
-    from ..project.record import Origin
+    from ..project.record import VariableOrigin
     from .declared import DeclaredValues
     from .resources import RunResources
 
@@ -37,10 +37,10 @@ class CommandInput(NamedTuple):
     """
 
     argv: Sequence[str]
-    prepared: Prepared
-    files: Sequence[tuple[File, bytes]]
+    prepared: ChildEnvironment
+    files: Sequence[tuple[DeliveryFile, bytes]]
     of_npm: bytes | None = None
-    origins: Mapping[bytes, Origin] = {}  # for the record
+    origins: Mapping[bytes, VariableOrigin] = {}  # for the record
 
     def __repr__(self) -> str:
         return f"CommandInput({self.prepared!r}, {len(self.files)} files)"
@@ -70,7 +70,7 @@ class RunPlan(NamedTuple):
         return f"RunPlan({self.given!r})"
 
 
-class _Command(NamedTuple):
+class _ResolvedCommand(NamedTuple):
     """The command line, and the project that gives it values."""
 
     argv: Sequence[str]
@@ -88,23 +88,23 @@ def build_plan(resources: RunResources) -> RunPlan:
     """
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
-    parent, warnings, advice, mentions = inherited(), list[str](), list[str](), list[str]()
+    parent, warnings, advice, mentions = read_own_environment(), list[str](), list[str](), list[str]()
     if broker is not None and not request.contain:  # no server outside can be reached from there
         from .shared_servers import reject_server_commands
 
         reject_server_commands(command.argv)
-    is_inner = BROKER.encode() in parent  # the placeholders are there already
+    is_behind = BROKER.encode() in parent  # the placeholders are there already
     unlocker = resources.session.unlocker
     unlocker.announce(lambda: _list_referred(resources, command, parent))
-    declared = None if is_inner else _find_declared(resources, command, warnings, advice, mentions)
-    recording = Recording(command.project, resources.session.settings, declared)
+    declared = None if is_behind else _find_declared(resources, command, warnings, advice, mentions)
+    recording = OriginTracker(command.project, resources.session.settings, declared)
     kept = [*request.besides, *(() if broker is None else broker.given)]
     parent = recording.remove_replaced(parent, kept, everything=broker is not None)
-    given = () if is_inner else None if broker is None else broker.given
+    given = () if is_behind else None if broker is None else broker.given
     if command.project is None and not request.env_file:
-        warnings += _check_unread(parent)
-    wish = Wish(request.env_file, request.only, request.besides, not request.no_inherit, given)
-    prepared, of_npm = _prepare(resources, command.argv, parent, wish, declared, warnings)
+        warnings += _check_dotenv_references(parent)
+    wanted = EnvironmentRequest(request.env_file, request.only, request.besides, not request.no_inherit, given)
+    prepared, of_npm = _prepare(resources, command.argv, parent, wanted, declared, warnings)
     if broker is not None or any("codex" in word for word in command.argv):
         from .shared_servers import avoid_codex_server
 
@@ -131,52 +131,56 @@ def build_plan(resources: RunResources) -> RunPlan:
     )
 
 
-def _list_referred(resources: RunResources, command: _Command, parent: Mapping[bytes, bytes]) -> Iterator[Ref]:
-    """The entries behind the references that `prepare` will resolve, so that an earlier prompt can name them."""
+def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: Mapping[bytes, bytes]) -> Iterator[Ref]:
+    """The entries behind the references that `prepare_environment` will resolve, so that an earlier prompt
+    can name them.
+    """
     from ..formats.dotenv import read_values
-    from ..transports.files.reading import read_found
+    from ..transports.files.reading import read_regular_file
 
     request, broker = resources.request, resources.broker
     variables = dict(parent)
     for path in filter(os.path.isfile, request.env_file):  # a pipe can be read only once
-        written = read_values(read_found(path, 1 << 24), path, {})
-        variables |= {spelled(name): os.fsencode(value) for name, value in written.items()}
-    hidden = {*map(spelled, [*request.besides, *(command.project.manifest.declarations if command.project else ())])}
-    admitted = {*map(spelled, request.only)} or {*variables}
+        written = read_values(read_regular_file(path, 1 << 24), path, {})
+        variables |= {encode_name(name): os.fsencode(value) for name, value in written.items()}
+    hidden = {
+        *map(encode_name, [*request.besides, *(command.project.manifest.declarations if command.project else ())])
+    }
+    admitted = {*map(encode_name, request.only)} or {*variables}
     if broker is not None:
-        admitted &= {*map(spelled, broker.given)}
-    for name, reference in references(variables, "the environment", whole=False).items():
+        admitted &= {*map(encode_name, broker.given)}
+    for name, reference in find_references(variables, "the environment", whole=False).items():
         if name in admitted and name not in hidden:
             yield reference.ref
 
 
-def _find_command(resources: RunResources) -> _Command:
+def _find_command(resources: RunResources) -> _ResolvedCommand:
     session, request = resources.session, resources.request
     words = request.command
     named = words[0][1:] if words[0].startswith("@") else None
     needed = named is not None or request.scope is not None or request.has_profile or resources.broker is not None
     if not needed:
-        from ..project.location import here, may_have_project
+        from ..project.location import get_current_directory, may_have_project
 
-        if not may_have_project(here()):
-            return _Command(words)
+        if not may_have_project(get_current_directory()):
+            return _ResolvedCommand(words)
     try:
-        project = current.project_of(session, session.settings.profiles)
+        project = current.load_project(session, session.settings.profiles)
     except NotFoundError:
         if needed:
             raise
-        return _Command(words)
+        return _ResolvedCommand(words)
     resources.watched = [*project.present, *project.absent, *project.source_files]
-    return _Command(words, project, request.scope) if named is None else _find_named(resources, project, named)
+    return _ResolvedCommand(words, project, request.scope) if named is None else _find_named(resources, project, named)
 
 
-def _find_named(resources: RunResources, project: Project, name: str) -> _Command:
+def _find_named(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
     """Take a command from the manifest, once its user has allowed that."""
     from ..project.trust import Trust
 
     session, request = resources.session, resources.request
-    said = project.manifest.commands.get(name)
-    if said is None:
+    definition = project.manifest.commands.get(name)
+    if definition is None:
         from ..model.suggestions import suggest_name
 
         known = ", ".join(f"@{each}" for each in project.manifest.commands)
@@ -184,47 +188,49 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
         if near := suggest_name(name, project.manifest.commands):
             hint = f"did you mean @{near}?"
         raise ArgumentValueError(f"no command named @{name} in factorywager.toml", hint=hint)
-    profile = said.get("profile")
+    profile = definition.get("profile")
     if profile and not session.settings.profiles:
-        project = current.project_of(session, [profile])
+        project = current.load_project(session, [profile])
     trust = Trust()
     resources.watched = [
         *project.present,
         *project.absent,
         *project.source_files,
-        *filter(None, [trust.record(project)]),
+        *filter(None, [trust.locate_record(project)]),
     ]
     trust.require(project, f"@{name} was not run")
-    masks, how = bool(said.get("mask")), said.get("watch", "no")
+    masks, how = bool(definition.get("mask")), definition.get("watch", "no")
     if how != "no":
-        resources.start_watch(how, said.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
-    return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks, profile)
+        resources.start_watch(how, definition.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
+    return _ResolvedCommand(
+        [*definition["run"], *request.command[1:]], project, request.scope or definition.get("scope"), masks, profile
+    )
 
 
 def _find_declared(
-    resources: RunResources, command: _Command, warnings: list[str], advice: list[str], mentions: list[str]
+    resources: RunResources, command: _ResolvedCommand, warnings: list[str], advice: list[str], mentions: list[str]
 ) -> DeclaredValues | None:
     """The values that the project gives the command."""
     project = command.project
     if project is None:
         return None
-    from .declared import chosen, declared, match_declared
+    from .declared import match_declared, resolve_declared, select_declared
 
     session, request, broker = resources.session, resources.request, resources.broker
     manifest = project.manifest
     only, besides = match_declared(request.only, manifest), match_declared(request.besides, manifest)
-    names = chosen(manifest, command.scope, only, besides, "run" if broker is None else "broker")
+    names = select_declared(manifest, command.scope, only, besides, "run" if broker is None else "broker")
     if broker is not None:
-        names = broker.admitted(project, names)
+        names = broker.select_variables(project, names)
     resources.open_for(manifest, names)
     leases = None if resources.leases is None else resources.leases.leases
-    resolver = current.resolver_of(session, project, resources.ask, leases)
+    resolver = current.create_resolver(session, project, resources.ask, leases)
     imported = None
     if manifest.dotenvs or manifest.members:
-        from ..project.dotenv.delivery import Request, limit_names
+        from ..project.dotenv.delivery import DeliveryRequest, make_name_filter
 
-        admits = limit_names(manifest, names, only, besides, is_scoped=command.scope is not None)
-        imported = Request(
+        admits = make_name_filter(manifest, names, only, besides, is_scoped=command.scope is not None)
+        imported = DeliveryRequest(
             resolver.environment,
             warnings.append,
             command.argv,
@@ -237,7 +243,7 @@ def _find_declared(
         )
     try:
         may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
-        find = declared if broker is None else broker.declared
+        find = resolve_declared if broker is None else broker.resolve_declared
         found = session.run(find(resolver, names, ask=may_ask, imported=imported))
         if found.files:
             resources.open_folder([file.variable for file, _ in found.files])
@@ -249,13 +255,13 @@ def _find_declared(
         resolver.close()
 
 
-def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
+def _check_dotenv_references(parent: Mapping[bytes, bytes]) -> list[str]:
     """The warnings about a ``.env`` file that has references, where there is no project.
 
     Raises:
         NotFoundError: its secrets were imported, and the manifest is gone.
     """
-    referring, imported = unread(parent)
+    referring, imported = find_unresolved_in_dotenv(parent)
     if imported:
         raise NotFoundError(
             f"factorywager.toml is missing, so the command would not get {', '.join(imported)}",
@@ -266,7 +272,9 @@ def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
     )
 
 
-def _check_op(prepared: Prepared, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]) -> list[str]:
+def _check_op(
+    prepared: ChildEnvironment, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]
+) -> list[str]:
     """The warning about 1Password references that the command inherits.  The resolver warns of declared ones."""
     from ..model.op_references import describe_unresolved, has_op_reference, runs_op
     from ..model.shell import quote_argument
@@ -294,34 +302,36 @@ def _prepare(
     resources: RunResources,
     argv: Sequence[str],
     parent: Mapping[bytes, bytes],
-    wish: Wish,
+    wanted: EnvironmentRequest,
     declared: DeclaredValues | None,
     warnings: list[str],
-) -> tuple[Prepared, bytes | None]:
+) -> tuple[ChildEnvironment, bytes | None]:
     """The environment, and the configuration file that npm gets if the command is npm."""
     session, broker, name = resources.session, resources.broker, os.path.basename(argv[0])
     if name in _NPM:
-        from .tool_files import find_unneeded_logins, named_by_tool  # costs 2 ms
+        from .tool_files import find_unneeded_logins, list_npm_references  # costs 2 ms
 
-        of_tool = named_by_tool(parent)
+        of_tool = list_npm_references(parent)
         parent = {**parent, **of_tool}
-        if not wish.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, of_tool))):
-            wish = wish._replace(besides=[*wish.besides, *skipped])
+        if not wanted.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, of_tool))):
+            wanted = wanted._replace(besides=[*wanted.besides, *skipped])
             warnings.append(
                 f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
                 f"npm command in that script with `fw run`"
             )
-        if wish.given is not None:
-            wish = wish._replace(given=[*wish.given, *(os.fsdecode(each) for each in of_tool if each[:4] == b"npm_")])
-    prepared = session.run(prepare(session.operations, parent, wish, declared))
+        if wanted.given is not None:
+            wanted = wanted._replace(
+                given=[*wanted.given, *(os.fsdecode(each) for each in of_tool if each[:4] == b"npm_")]
+            )
+    prepared = session.run(prepare_environment(session.operations, parent, wanted, declared))
     if broker is not None:
-        prepared = broker.behind(name, prepared, parent)
+        prepared = broker.route_environment(name, prepared, parent)
     if name not in _NPM:
         return prepared, None
-    from .tool_files import global_file, without_values
+    from .tool_files import build_global_npmrc, replace_with_placeholders
 
-    if wish.given is not None:
-        prepared = session.run(without_values(prepared))
+    if wanted.given is not None:
+        prepared = session.run(replace_with_placeholders(prepared))
     if resources.request.contain:  # the file's path would lead nowhere there
         return prepared, None
-    return prepared, session.run(global_file(argv[0], prepared))
+    return prepared, session.run(build_global_npmrc(argv[0], prepared))

@@ -11,16 +11,16 @@ from ..flow import Deadline, Flow
 from ..model.named_tuple import NamedTuple
 from ..model.reference import SCHEME
 from ..operations import Operations
-from .environment import environment, spelled
-from .references import references, resolved
+from .environment import build_environment, encode_name
+from .references import find_references, resolve_references
 
 if TYPE_CHECKING:
     from .declared import DeclaredValues
 
-OF_NPM: Final = (SCHEME.encode(), b"npm_config_//")  # the prefixes of variables that npm gets for its own file
+NPM_PREFIXES: Final = (SCHEME.encode(), b"npm_config_//")  # the prefixes of variables that npm gets for its own file
 
 
-class Wish(NamedTuple):
+class EnvironmentRequest(NamedTuple):
     """The user's choice of variables.
 
     Attributes:
@@ -38,14 +38,14 @@ class Wish(NamedTuple):
     given: Collection[str] | None = None
 
 
-class Prepared(NamedTuple):
+class ChildEnvironment(NamedTuple):
     """The environment of the program.
 
     Attributes:
         environment: all variables.
         secret: the values that are secrets, by the variables that hold them.
         written: the variables that a file of variables holds as they are.
-        left: the variables whose references were not followed (`Wish.given`).
+        left: the variables whose references were not followed (`EnvironmentRequest.given`).
         spellings: the names as the files and the manifest have them; see `respell_names`.
     """
 
@@ -59,9 +59,12 @@ class Prepared(NamedTuple):
         return f"Prepared({len(self.environment)} variables, {len(self.secret)} of them secret)"
 
 
-def prepare(
-    operations: Operations, parent: Mapping[bytes, bytes], wish: Wish, project: DeclaredValues | None = None
-) -> Flow[Prepared]:
+def prepare_environment(
+    operations: Operations,
+    parent: Mapping[bytes, bytes],
+    request: EnvironmentRequest,
+    project: DeclaredValues | None = None,
+) -> Flow[ChildEnvironment]:
     """Read the files, and replace every reference by the value it stands for.
 
     Args:
@@ -76,9 +79,11 @@ def prepare(
     written = {} if project is None else dict(project.settings)
     ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
     spellings: list[str] = []
-    for path in wish.files:
-        variables = yield from _variables(path, ambient, Deadline(operations.timeout))
-        written.update({spelled(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()})
+    for path in request.files:
+        variables = yield from _read_env_file(path, ambient, Deadline(operations.timeout))
+        written.update(
+            {encode_name(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()}
+        )
         spellings += variables
     own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
     if ignored := sorted(
@@ -93,20 +98,20 @@ def prepare(
         )
     written = {name: value for name, value in written.items() if name not in own}
     outer = {name: value for name, value in parent.items() if name not in written and name not in own}
-    wanted = references(outer, "the environment", whole=False)
-    wanted |= references(written, "the env file")
+    wanted = find_references(outer, "the environment", whole=False)
+    wanted |= find_references(written, "the env file")
     known = () if project is None else project.known
-    hidden = _withheld(wish, {*wanted, *written, *own, *known}, parent)
+    hidden = _list_withheld(request, {*wanted, *written, *own, *known}, parent)
     left = []
-    if wish.given is not None:
-        admitted = {*map(spelled, wish.given)}
-        left = sorted(name for name in wanted.keys() - hidden if spelled(os.fsdecode(name)) not in admitted)
+    if request.given is not None:
+        admitted = {*map(encode_name, request.given)}
+        left = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
     hidden |= {*left}
-    found = yield from resolved(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
-    if any(name.lower().startswith(OF_NPM) for name in found):
-        from .tool_files import check
+    found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
+    if any(name.lower().startswith(NPM_PREFIXES) for name in found):
+        from .tool_files import reject_multiline_values
 
-        check(found)
+        reject_multiline_values(found)
     given = {name: value for name, value in {**written, **found}.items() if name not in hidden}
     secret = dict(found)
     if project is not None:
@@ -115,11 +120,13 @@ def prepare(
         hidden -= project.values.keys()
         hidden |= set(project.withheld)
         spellings += project.spellings
-    made = environment(parent, given, hidden, inherit=wish.inherit)
-    return Prepared(made, secret, {name: value for name, value in given.items() if name in written}, left, spellings)
+    child_variables = build_environment(parent, given, hidden, inherit=request.inherit)
+    return ChildEnvironment(
+        child_variables, secret, {name: value for name, value in given.items() if name in written}, left, spellings
+    )
 
 
-def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[Mapping[str, str]]:
+def _read_env_file(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[Mapping[str, str]]:
     """The variables of a .env file.
 
     Raises:
@@ -127,7 +134,7 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
         NotFoundError, AccessDeniedError, PlatformError, CorruptError: it cannot be read.
     """
     from ..formats.dotenv import read_values
-    from ..transports.files.reading import STDIN, FileKind, reading_named
+    from ..transports.files.reading import STDIN, FileKind, read_user_file_flow
 
     if path == STDIN:
         raise ArgumentValueError(
@@ -135,7 +142,7 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
             hint="specify a file, or use process substitution: --env-file <(COMMAND)",
         )
     kind = FileKind("a .env file", 1 << 24, hint="specify a file of NAME=value lines, such as .env")
-    raw = (yield from reading_named(path, kind, deadline)).raw
+    raw = (yield from read_user_file_flow(path, kind, deadline)).raw
     if b"ENC[AES256_GCM," in raw:
         _reject_encrypted(raw, path)
     ambient = {
@@ -161,21 +168,23 @@ def _reject_encrypted(raw: bytes, path: str) -> None:
         )
 
 
-def _withheld(wish: Wish, given: Collection[bytes], parent: Mapping[bytes, bytes]) -> frozenset[bytes]:
+def _list_withheld(
+    request: EnvironmentRequest, given: Collection[bytes], parent: Mapping[bytes, bytes]
+) -> frozenset[bytes]:
     """The variables that the program may not see.
 
     Raises:
         ArgumentValueError: a name is not one of the variables.
     """
-    only, besides = ({*map(spelled, names)} for names in (wish.only, wish.besides))
+    only, besides = ({*map(encode_name, names)} for names in (request.only, request.besides))
     unknown = [*(only - {*given}), *(besides - {*given, *parent})]
     if unknown:
         names = ", ".join(sorted(name.decode(errors="backslashreplace") for name in unknown))
-        raise ArgumentValueError(f"unknown variable: {names}", hint=_near(unknown, given))
+        raise ArgumentValueError(f"unknown variable: {names}", hint=_suggest(unknown, given))
     return frozenset((({*given} - only) if only else set()) | besides)
 
 
-def _near(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
+def _suggest(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
     from ..model.suggestions import suggest_name
 
     names = [name.decode(errors="backslashreplace") for name in given]

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ..model.reference import SCHEME
 from ..model.settings import DELIVERED, HOOK_STATE
-from ..project.record import DECLARED, EXTENDED, GIVEN, SETTING, Origin
-from .environment import inherited, spelled
+from ..project.record import DECLARED, EXTENDED_VARIABLES, GIVEN, SETTING, VariableOrigin
+from .environment import encode_name, read_own_environment
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -16,10 +16,10 @@ if TYPE_CHECKING:
     from ..model.settings import Settings
     from ..project.project import Project
     from .declared import DeclaredValues
-    from .preparation import Prepared
+    from .preparation import ChildEnvironment
 
 
-class Recording:
+class OriginTracker:
     """Works out the origin of each of the command's variables, for the delivery record."""
 
     def __init__(self, project: Project | None, settings: Settings | None, declared: DeclaredValues | None) -> None:
@@ -27,9 +27,9 @@ class Recording:
         self._declared = declared
         self._before = None
         if DELIVERED in os.environ or HOOK_STATE in os.environ:
-            from ..project.inheritance import Inheritance
+            from ..project.inheritance import InheritedEnvironment
 
-            self._before = Inheritance(os.environ, project, settings)
+            self._before = InheritedEnvironment(os.environ, project, settings)
 
     def remove_replaced(
         self, parent: Mapping[bytes, bytes], kept: Collection[str], *, everything: bool
@@ -42,47 +42,47 @@ class Recording:
         if (before := self._before) is None or self._declared is None:
             return parent
         settings = [name for name in before.replaceable if before.origins[name][0] == SETTING]
-        made = dict(parent)
+        environment = dict(parent)
         for name in {*(before.origins if everything else ()), *settings, *self._declared.replaced}:
             if name not in kept or name in self._declared.replaced:
-                made.pop(spelled(name), None)
+                environment.pop(encode_name(name), None)
                 if name in before.own and name in before.replaceable:  # its value before the shell hook ran
-                    made[spelled(name)] = os.fsencode(before.own[name])
-        return made
+                    environment[encode_name(name)] = os.fsencode(before.own[name])
+        return environment
 
-    def find_origins(self, prepared: Prepared, *, has_unlocked: bool = False) -> dict[bytes, Origin]:
+    def find_origins(self, prepared: ChildEnvironment, *, has_unlocked: bool = False) -> dict[bytes, VariableOrigin]:
         """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
         variables, declared, before, service = prepared.environment, self._declared, self._before, self._service
         when = 0 if has_unlocked or before is not None else 1  # only protected values need the time, which varies
-        fresh: dict[bytes, Origin] = {}
+        fresh: dict[bytes, VariableOrigin] = {}
         if declared is not None:
             fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, when))
             fresh |= {
-                spelled(name): (DECLARED, each, declared.choice, when) for name, each in declared.services.items()
+                encode_name(name): (DECLARED, each, declared.choice, when) for name, each in declared.services.items()
             }
             fresh |= {
                 name: (SETTING, service, declared.choice, when)
                 for name, value in declared.settings.items()
                 if variables.get(name) == value
             }
-        given: Origin = (GIVEN, service, "", 1)
+        given: VariableOrigin = (GIVEN, service, "", 1)
         origins = dict.fromkeys((*prepared.written, *prepared.secret), given) | fresh
-        parent = inherited()
-        own = parent if before is None else {spelled(name): os.fsencode(text) for name, text in before.own.items()}
+        parent = read_own_environment()
+        own = parent if before is None else {encode_name(name): os.fsencode(text) for name, text in before.own.items()}
         for name in origins.keys() & own.keys():
             if own[name] == variables.get(name):
                 del origins[name]
             elif own[name].startswith(SCHEME.encode()):
                 origins[name] = given
         if before is not None:
-            earlier = {spelled(name): origin for name, origin in before.origins.items()}
+            earlier = {encode_name(name): origin for name, origin in before.origins.items()}
             origins = {
                 name: each for name, each in earlier.items() if variables.get(name) == parent.get(name)
             } | origins
-        for name in (origins.keys() - variables.keys()) | {*map(spelled, EXTENDED)}:
+        for name in (origins.keys() - variables.keys()) | {*map(encode_name, EXTENDED_VARIABLES)}:
             origins.pop(name, None)
         if declared is not None:
             origins |= {
-                spelled(file.variable): (DECLARED, service, declared.choice, when) for file, _ in declared.files
+                encode_name(file.variable): (DECLARED, service, declared.choice, when) for file, _ in declared.files
             }
         return origins

@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence
 from ..errors import ArgumentValueError, CorruptError, FactoryWagerError
 from ..flow import Flow
 from ..model import Secret
-from ..model.reference import LONGEST, SCHEME, Reference, is_reference, parse
+from ..model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, is_reference, parse
 from ..operations import Operations
 
 _SCHEME = SCHEME.encode()
 
 
-def references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = True) -> dict[bytes, Reference]:
+def find_references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = True) -> dict[bytes, Reference]:
     """The entries that variables refer to.
 
     Args:
@@ -27,21 +27,21 @@ def references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = Tr
     found = {}
     for name, value in variables.items():
         at = value.find(_SCHEME)
-        if at == 0 and len(value) <= LONGEST:
+        if at == 0 and len(value) <= MAX_REFERENCE_LENGTH:
             try:
                 found[name] = parse(value.decode(errors="replace"))
             except CorruptError as error:
-                error.message = f"{_text(name)} in {where}: {error.message}"
+                error.message = f"{_decode_name(name)} in {where}: {error.message}"
                 raise
         elif whole and at > 0 and not value[at - 1 : at].isalnum():
             raise ArgumentValueError(
-                f"{_text(name)} in {where} has a reference inside a longer value, where it cannot be resolved",
+                f"{_decode_name(name)} in {where} has a reference inside a longer value, where it cannot be resolved",
                 hint="make the reference the whole value, or compose the value in factorywager.toml",
             )
     return found
 
 
-def unread(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
+def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
     """Find the unset variables that have a reference in the current directory's ``.env``.
 
     Returns two lists: those with a reference as their value, and those with a comment or reference from `import`.
@@ -50,34 +50,34 @@ def unread(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
 
     .. versionadded:: 1.4
     """
-    from ..formats.dotenv import commented_references, read_values
-    from ..transports.files.reading import read_found, text_of
+    from ..formats.dotenv import find_commented_references, read_values
+    from ..transports.files.reading import decode_file_text, read_regular_file
 
     try:
-        text = read_found(".env", 1 << 20)
+        text = read_regular_file(".env", 1 << 20)
         values = read_values(text, ".env", {}) if _SCHEME in text else {}
     except (OSError, FactoryWagerError):
         return [], []
-    commented = [each.key for each in commented_references(text) if each.key not in values]
+    commented = [each.key for each in find_commented_references(text) if each.key not in values]
     if commented:
-        from ..project.folders import service_of
-        from ..project.location import here
+        from ..project.folders import find_folder_service
+        from ..project.location import get_current_directory
 
-        if service_of(here(), above=False) is None:  # a person has made the comments
+        if find_folder_service(get_current_directory(), above=False) is None:  # a person has made the comments
             commented = []
     if b"FW_" in text:
         from ..project.dotenv.lines import index_lines
 
-        commented += [line.name for line in index_lines(text_of(text)).values() if line.form == "reference"]
+        commented += [line.name for line in index_lines(decode_file_text(text)).values() if line.form == "reference"]
     referring = [name for name, value in values.items() if is_reference(value)]
-    return _unset(referring, parent), _unset(commented, parent)
+    return _select_unset(referring, parent), _select_unset(commented, parent)
 
 
-def _unset(names: Sequence[str], parent: Mapping[bytes, bytes]) -> list[str]:
+def _select_unset(names: Sequence[str], parent: Mapping[bytes, bytes]) -> list[str]:
     return [name for name in names if name.encode() not in parent]
 
 
-def resolved(operations: Operations, wanted: Mapping[bytes, Reference]) -> Flow[dict[bytes, bytes]]:
+def resolve_references(operations: Operations, wanted: Mapping[bytes, Reference]) -> Flow[dict[bytes, bytes]]:
     """The value of each variable's entry, as an environment holds it: one request for each service.
 
     A reference is followed once: what an entry holds is the value, whatever it looks like.
@@ -90,25 +90,25 @@ def resolved(operations: Operations, wanted: Mapping[bytes, Reference]) -> Flow[
     """
     if not wanted:
         return {}
-    from ..project.sources.bulk import not_there, read_all
+    from ..project.sources.bulk import build_not_found_error, read_references
 
-    read = yield from read_all(operations, wanted.values())
+    read = yield from read_references(operations, wanted.values())
     try:
         for variable, reference in wanted.items():
             if (failure := read.failures.get(reference)) is not None:
-                failure.message = f"cannot read {_text(variable)}: {failure.message}"
+                failure.message = f"cannot read {_decode_name(variable)}: {failure.message}"
                 raise failure
-        missing = {_text(name): each for name, each in wanted.items() if each not in read.values}
+        missing = {_decode_name(name): each for name, each in wanted.items() if each not in read.values}
         if missing:
-            raise (yield from not_there(operations, missing))
-        values = {each: _in_environment(operations, each, value) for each, value in read.values.items()}
+            raise (yield from build_not_found_error(operations, missing))
+        values = {each: _to_variable_value(operations, each, value) for each, value in read.values.items()}
         return {variable: values[each] for variable, each in wanted.items()}
     finally:
         for value in read.values.values():
             value.wipe()
 
 
-def _in_environment(operations: Operations, reference: Reference, value: Secret) -> bytes:
+def _to_variable_value(operations: Operations, reference: Reference, value: Secret) -> bytes:
     with value.lease() as view:
         text = bytes(view)
     if b"\0" in text:
@@ -121,5 +121,5 @@ def _in_environment(operations: Operations, reference: Reference, value: Secret)
     return text
 
 
-def _text(name: bytes) -> str:
+def _decode_name(name: bytes) -> str:
     return name.decode(errors="backslashreplace")

@@ -10,7 +10,7 @@ from ..model.named_tuple import NamedTuple
 from ..model.wsl import is_wsl, share_with_windows
 from ..project.record import write_record
 from ..transports.launch import Program
-from .environment import respell_names, spelled
+from .environment import encode_name, respell_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from ..cli.session import Session
     from ..flow import Flow
     from ..model import Secret
-    from ..project.dotenv.delivery import Request
-    from ..project.manifest.compiled import Declaration, File, Manifest
+    from ..project.dotenv.delivery import DeliveryRequest
+    from ..project.manifest.compiled import Declaration, DeliveryFile, Manifest
     from ..project.project import Project
     from ..project.resolver import Resolver
     from ..transports.supervision.files import MemoryFiles
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .declared import DeclaredValues
     from .lease_renewal import LeaseRenewal
     from .plan import CommandInput, RunPlan
-    from .preparation import Prepared
+    from .preparation import ChildEnvironment
     from .watch import RunWatch
 
 
@@ -48,21 +48,23 @@ class RunRequest(NamedTuple):
     files: str
 
 
-class Broker(Protocol):
+class RunBroker(Protocol):
     """The broker of a run; see `commands.run_broker.BrokeredRun`."""
 
     @property
     def given(self) -> frozenset[str]: ...
 
-    def admitted(self, project: Project, names: Sequence[str]) -> list[str]: ...
+    def select_variables(self, project: Project, names: Sequence[str]) -> list[str]: ...
 
-    def declared(
-        self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: Request | None
+    def resolve_declared(
+        self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: DeliveryRequest | None
     ) -> Flow[DeclaredValues]: ...
 
-    def behind(self, program: str, prepared: Prepared, parent: Mapping[bytes, bytes]) -> Prepared: ...
+    def route_environment(
+        self, program: str, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
+    ) -> ChildEnvironment: ...
 
-    def contained(self, program: Program, files: Sequence[bytes]) -> Program: ...
+    def wrap_in_sandbox(self, program: Program, files: Sequence[bytes]) -> Program: ...
 
     def finish(self, status: int = 0) -> None: ...
 
@@ -85,7 +87,7 @@ class RunResources:
         self,
         session: Session,
         request: RunRequest,
-        broker: Broker | None,
+        broker: RunBroker | None,
         plan: Callable[[RunResources], RunPlan],
         *,
         confirm_disk: Callable[[str, PlatformError], None],
@@ -96,8 +98,8 @@ class RunResources:
         self.broker = broker
         self.watch: RunWatch[CommandInput] | None = None
         self.leases: LeaseRenewal | None = None
-        self.holder: ValueFiles | None = None
-        self.of_npm: MemoryFiles | None = None
+        self.value_files: ValueFiles | None = None
+        self.npm_files: MemoryFiles | None = None
         self.watched: list[str] = []
         self.show_text = show_text
         self._confirm_disk = confirm_disk
@@ -105,7 +107,7 @@ class RunResources:
         self._answers: dict[str, Secret] = {}
 
     @property
-    def is_lasting(self) -> bool:
+    def may_replan(self) -> bool:
         """Whether the plan may be built again while the command runs."""
         return self.watch is not None or self.leases is not None
 
@@ -116,7 +118,7 @@ class RunResources:
 
     def ask(self, declaration: Declaration) -> Secret:
         """Ask for a value; once, also if the command is started again, or gets a new lease."""
-        if not self.is_lasting:
+        if not self.may_replan:
             return self.session.prompts.secret(declaration.variable)
         answer = self._answers.get(declaration.variable)
         if answer is None:
@@ -129,7 +131,7 @@ class RunResources:
         """Begin to watch the store, unless that has begun."""
         if self.watch is not None:
             return
-        from .watch import RunWatch, signal_named
+        from .watch import RunWatch, parse_signal
 
         if os.name == "nt" and how == "signal":
             raise PlatformError(
@@ -142,7 +144,7 @@ class RunResources:
                     f"cannot watch {path}: not a regular file", hint="specify a regular file, or run without --watch"
                 )
 
-        def again() -> CommandInput:
+        def replan() -> CommandInput:
             given = self._plan(self).given
             if how == "signal":
                 self.make_program(given, becomes_it=False)  # renews the files
@@ -150,9 +152,9 @@ class RunResources:
 
         self.watch = RunWatch(
             self.session.operations,
-            signal_named("SIGTERM" if os.name == "nt" else signal),  # Windows terminates the command instead
+            parse_signal("SIGTERM" if os.name == "nt" else signal),  # Windows terminates the command instead
             restarts=how == "restart",
-            again=again,
+            again=replan,
             paths=lambda: [*self.watched, *self.request.env_file],
             report=self.session.output.warning,
         )
@@ -161,31 +163,33 @@ class RunResources:
     def open_for(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
-        if self.holder is None and variables and os.name != "nt":  # Unix forks, which must precede the values
+        if self.value_files is None and variables and os.name != "nt":  # Unix forks, which must precede the values
             needs_name = self.request.files == "folder" or _may_be_windows_program(self.request.command[0])
             if needs_name or self.request.contain or not hasattr(os, "memfd_create"):
                 self.open_folder(variables)
             else:
                 from ..transports.supervision.files import MemoryFiles
 
-                self.holder = MemoryFiles()
-        if self.leases is None and any(said["kind"] == "lease" for said in manifest.sources.values()):
-            from ..leases.leases import Leases
+                self.value_files = MemoryFiles()
+        if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
+            from ..leases.leases import LeaseManager
             from .lease_renewal import LeaseRenewal
 
-            leases = Leases(self.session.operations, os.environ, self.session.output.warning)
+            leases = LeaseManager(self.session.operations, os.environ, self.session.output.warning)
             if self.watch is not None:
-                self.leases = LeaseRenewal(leases, self.watch.look)
+                self.leases = LeaseRenewal(leases, self.watch.request_check)
             else:
                 self.leases = LeaseRenewal(leases, None if self.broker is None else lambda: self._plan(self))
 
     def open_folder(self, variables: Sequence[str]) -> None:
         """Open a folder for the files of these variables, unless they have a place."""
-        if self.holder is not None:
+        if self.value_files is not None:
             return
         from ..transports.supervision.private_folder import open_private_folder
 
-        self.holder = open_private_folder(os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason))
+        self.value_files = open_private_folder(
+            os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason)
+        )
 
     def make_program(self, given: CommandInput, *, becomes_it: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""
@@ -195,23 +199,25 @@ class RunResources:
         if is_wsl() and not self.request.contain:
             environment |= _share_with_windows(given, environment, paths)
         if given.of_npm is not None:
-            from .tool_files import name_global_file
+            from .tool_files import serve_global_npmrc
 
-            self.of_npm = name_global_file(given.argv[0], environment, given.of_npm, self.of_npm, inherited=becomes_it)
+            self.npm_files = serve_global_npmrc(
+                given.argv[0], environment, given.of_npm, self.npm_files, inherited=becomes_it
+            )
         environment = respell_names(environment, given.prepared.spellings)
         program = Program([os.fsencode(word) for word in given.argv], environment)
         if self.broker is None:
             return program
-        return self.broker.contained(program, [*paths.values()])
+        return self.broker.wrap_in_sandbox(program, [*paths.values()])
 
-    def _write_files(self, files: Sequence[tuple[File, bytes]]) -> dict[bytes, bytes]:
+    def _write_files(self, files: Sequence[tuple[DeliveryFile, bytes]]) -> dict[bytes, bytes]:
         """Returns the variables with their paths."""
         paths: dict[bytes, bytes] = {}
         written: dict[str, tuple[str, bytes]] = {}
         for file, value in files:
-            assert self.holder is not None
+            assert self.value_files is not None
             try:
-                path = self.holder.put(file.name, value, file.mode)
+                path = self.value_files.put(file.name, value, file.mode)
             except FactoryWagerError as error:
                 raise type(error)(f"{file.variable}: {error.message}", hint=error.hint) from None
             other, others_value = written.setdefault(os.path.normcase(path), (file.variable, value))
@@ -220,14 +226,14 @@ class RunResources:
                     f"{other} and {file.variable} would both be written to the file {file.name}",
                     hint='give one of them a different file name in factorywager.toml: `as = { file = "NAME" }`',
                 )
-            paths[spelled(file.variable)] = os.fsencode(path)
+            paths[encode_name(file.variable)] = os.fsencode(path)
         return paths
 
     def close_files(self) -> None:
         """Remove the files that hold values."""
-        if self.holder is not None:
-            self.holder.close()
-            self.holder = None
+        if self.value_files is not None:
+            self.value_files.close()
+            self.value_files = None
 
     def end_leases(self) -> None:
         """Revoke the leases."""
@@ -238,7 +244,7 @@ class RunResources:
     def close(self) -> None:
         """Close everything."""
         try:
-            for opened in (self.watch, self.of_npm):
+            for opened in (self.watch, self.npm_files):
                 if opened is not None:
                     opened.close()
             self.close_files()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..project.delivery import visible
+from ..project.delivery import list_deliverable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -19,10 +19,10 @@ def collect_blanks(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> 
     """The variables that are empty rather than unset, as under `run`, because their lines in a dotenv file are."""
     dotenv = resolver.dotenv
     missing = [name for name, each in outcomes.items() if each.value is None]
-    return {name: "" for name in missing if dotenv.find_decider(name) and dotenv.explain_absence(name)}
+    return {name: "" for name in missing if dotenv.find_overriding_file(name) and dotenv.explain_absence(name)}
 
 
-class Selection:
+class VariableSelection:
     """The result of ``--scope``, ``--only`` and ``--except``.
 
     Attributes:
@@ -36,7 +36,7 @@ class Selection:
         self._resolver, self._only = resolver, only
         known = resolver.list_settings()
         named, excluded = ([name for name in names if name not in known] for names in (only, besides))
-        declared = visible(resolver.manifest, "run", scope, named, excluded)
+        declared = list_deliverable(resolver.manifest, "run", scope, named, excluded)
         self.declared = declared if named or not only else []
         self.settings = [name for name in known if (name in only if only else scope is None) and name not in besides]
 
@@ -51,12 +51,12 @@ class Selection:
         if not self.settings:
             return {}
         from ..project.dotenv.settings import is_restricted
-        from ..project.dotenv.values import collect_parts
+        from ..project.dotenv.values import collect_dependencies
 
         resolver, found = self._resolver, {}
         hidden = resolver.manifest.declarations.keys() - {*self.declared}
         for name, each in (yield from resolver.read_settings(self.settings, unlock=unlock)).items():
-            if not self._only and hidden & collect_parts(resolver.dotenv.settings[name], [name]):
+            if not self._only and hidden & collect_dependencies(resolver.dotenv.settings[name], [name]):
                 warn(f"skipped {name}, which is built from an excluded variable")
             elif each.value is None and (unlock or not each.is_protected):
                 warn(f"skipped {name}: {each.problem}")

@@ -12,11 +12,11 @@ from contextlib import suppress
 from typing import Final
 
 from ..model.settings import BROKER
-from ..transports.files.reading import read_found
+from ..transports.files.reading import read_regular_file
 
-_PATIENCE: Final = 0.5  # seconds for a reader's open(2) to return; another user's process is never found
-_PAUSE: Final = 0.005
-_LONGEST: Final = 1 << 23  # bytes of an environment (execve(2))
+_OPEN_TIMEOUT: Final = 0.5  # seconds for a reader's open(2) to return; another user's process is never found
+_POLL_INTERVAL: Final = 0.005
+_MAX_BYTES: Final = 1 << 23  # bytes of an environment (execve(2))
 
 
 def is_read_under_broker(pipe: int) -> bool:
@@ -25,9 +25,12 @@ def is_read_under_broker(pipe: int) -> bool:
         return False
     if not any(map(_has_broker, _list_processes())):
         return False
-    wanted, give_up = os.fstat(pipe), time.monotonic() + _PATIENCE
-    while not (readers := [each for each in _list_processes() if _reads(each, wanted)]) and time.monotonic() < give_up:
-        time.sleep(_PAUSE)
+    wanted, give_up = os.fstat(pipe), time.monotonic() + _OPEN_TIMEOUT
+    while (
+        not (readers := [each for each in _list_processes() if _is_reading(each, wanted)])
+        and time.monotonic() < give_up
+    ):
+        time.sleep(_POLL_INTERVAL)
     return any(map(_is_under_broker, readers))
 
 
@@ -52,7 +55,7 @@ def _list_processes() -> list[str]:
 
 def _read_file(process: str, name: str) -> bytes:
     try:
-        return read_found(f"/proc/{process}/{name}", _LONGEST)
+        return read_regular_file(f"/proc/{process}/{name}", _MAX_BYTES)
     except OSError:  # it has ended, or is another user's
         return b""
 
@@ -71,7 +74,7 @@ def _is_under_broker(process: str) -> bool:
     return True
 
 
-def _reads(process: str, pipe: os.stat_result) -> bool:
+def _is_reading(process: str, pipe: os.stat_result) -> bool:
     with suppress(OSError), os.scandir(f"/proc/{process}/fd") as descriptors:
         for each in descriptors:
             with suppress(OSError):

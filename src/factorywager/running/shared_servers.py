@@ -25,7 +25,7 @@ _SERVER_ARGUMENTS: Final = {
     "opencode": r"attach(?!\S)|(.* )?--attach[ =]",
 }
 _AGENT: Final = r"(codex|opencode)(-ai)?(@.*|\.(js|cmd|exe))?"  # a program, or a package for npx
-_LONGEST_FOLDER: Final = 72  # bytes; the path of a socket has 104 at most, with "/tmux-UID/default"
+_MAX_FOLDER_BYTES: Final = 72  # bytes; the path of a socket has 104 at most, with "/tmux-UID/default"
 
 
 def avoid_codex_server(environment: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
@@ -40,13 +40,15 @@ def avoid_multiplexers(environment: Mapping[bytes, bytes], folder: str) -> dict[
         folder: a private directory, for tmux's socket.
     """
     sockets = os.fsencode(folder)
-    if len(sockets) > _LONGEST_FOLDER and os.path.dirname(sockets) != environment.get(b"TMUX_TMPDIR", b"").rstrip(b"/"):
+    if len(sockets) > _MAX_FOLDER_BYTES and os.path.dirname(sockets) != environment.get(b"TMUX_TMPDIR", b"").rstrip(
+        b"/"
+    ):
         sockets = os.path.dirname(sockets)  # a long TMPDIR, as on macOS: only brokered commands look for tmux there
-    made = {**environment, b"TMUX_TMPDIR": sockets}
-    made.pop(b"STY", None)
-    if made.get(b"TMUX"):  # SOCKET,PID,SESSION; it stays set, because it also tells programs what their terminal is
-        made[b"TMUX"] = b",".join([sockets + b"/fw-tmux", *made[b"TMUX"].split(b",")[1:]])
-    return made
+    changed = {**environment, b"TMUX_TMPDIR": sockets}
+    changed.pop(b"STY", None)
+    if changed.get(b"TMUX"):  # SOCKET,PID,SESSION; it stays set, because it also tells programs what their terminal is
+        changed[b"TMUX"] = b",".join([sockets + b"/fw-tmux", *changed[b"TMUX"].split(b",")[1:]])
+    return changed
 
 
 def reject_server_commands(argv: Sequence[str]) -> None:

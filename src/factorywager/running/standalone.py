@@ -6,14 +6,14 @@ import os
 from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError, ArgumentValueError, NotFoundError
-from ..model.references import references as list_references
-from ..model.references import replaced
+from ..model.references import find_references as list_references
+from ..model.references import replace_references
 from ..model.settings import PREFIX, is_behind_broker
-from .environment import environment, spelled
+from .environment import build_environment, encode_name
 from .plan import CommandInput, RunPlan
-from .preparation import Prepared
-from .recording import Recording
-from .references import references, resolved
+from .preparation import ChildEnvironment
+from .recording import OriginTracker
+from .references import find_references, resolve_references
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -33,11 +33,11 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
         NotFoundError: a secret is not stored.
     """
     session, request = resources.session, resources.request
-    if unset := [name for name in request.only if spelled(name) not in parent]:
+    if unset := [name for name in request.only if encode_name(name) not in parent]:
         raise ArgumentValueError(
             f"variable not set: {', '.join(unset)}", hint="set it to a reference (fw://SERVICE/NAME), or remove --only"
         )
-    variables = references({name: parent[name] for name in map(spelled, request.only)}, "the environment")
+    variables = find_references({name: parent[name] for name in map(encode_name, request.only)}, "the environment")
     program, *arguments = request.command
     mentioned = {each for word in arguments for each in list_references(word)} if resolves_args else set()
     labels = {each: os.fsencode(f"argument secret {at}") for at, each in enumerate(sorted(mentioned, key=str), 1)}
@@ -50,17 +50,17 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
             hint="pass the secret in a variable instead, or start the agent without --broker",
         )
     try:
-        found = session.run(resolved(session.operations, wanted))
+        found = session.run(resolve_references(session.operations, wanted))
     except NotFoundError as error:
         if len(set(wanted.values())) == 1:
             error.hint = f"store it with `fw set {next(iter(wanted.values()))}`"
         raise
     if mentioned:
         values = {each: os.fsdecode(found[label]) for each, label in labels.items()}
-        arguments = [replaced(word, values) for word in arguments]
+        arguments = [replace_references(word, values) for word in arguments]
     # Gemini CLI passes an unset variable on as an empty one.
     blank = [name for name, value in parent.items() if not value and name.startswith(PREFIX.encode())]
-    prepared = Prepared(environment(parent, {name: found[name] for name in variables}, blank), found, {})
+    prepared = ChildEnvironment(build_environment(parent, {name: found[name] for name in variables}, blank), found, {})
     masks = request.masks or is_brokered  # the agent passes the output on to its model
-    origins = Recording(None, session.settings, None).find_origins(prepared)
+    origins = OriginTracker(None, session.settings, None).find_origins(prepared)
     return RunPlan(CommandInput([program, *arguments], prepared, (), None, origins), masks, None, False, {}, (), ())

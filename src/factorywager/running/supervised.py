@@ -11,14 +11,14 @@ from ..transports.launch import NotStartedError
 if sys.platform == "win32":
     from ..transports.supervision.windows_supervisor import WindowsSupervisor as Supervisor
 else:
-    from ..transports.supervision.child import end_as
+    from ..transports.supervision.child import exit_like_child
     from ..transports.supervision.supervisor import Supervisor
 
 if TYPE_CHECKING:
     from ..transports.launch import Program
-    from .masking import Masking
+    from .masking import OutputMasking
     from .plan import CommandInput
-    from .preparation import Prepared
+    from .preparation import ChildEnvironment
     from .resources import RunResources
 
 
@@ -32,18 +32,18 @@ class SupervisedCommand:
     def __init__(self, resources: RunResources, *, masks: bool) -> None:
         self._output = resources.session.output
         self._options = resources.request
-        self._program = resources.make_program
+        self._make_program = resources.make_program
         self._watch = resources.watch
         self._show = resources.show_text
         self._masks = masks
-        self._hidden: Counter[tuple[str, str]] = Counter()
+        self._masked_counts: Counter[tuple[str, str]] = Counter()
 
     def run(self, program: Program, given: CommandInput) -> tuple[Supervisor, int]:
         """Run the command, and again each time that its values change; returns its last supervisor and its status."""
         earlier: tuple[Program, CommandInput] | None = None
         while True:
-            masking = self._masking(given.prepared) if self._masks else None
-            make = None if masking is None else masking.masker
+            masking = self._create_masking(given.prepared) if self._masks else None
+            make = None if masking is None else masking.create_masker
             if sys.platform == "win32":
                 supervisor = Supervisor(program, make, self._watch, self._show)
             else:
@@ -57,13 +57,13 @@ class SupervisedCommand:
                 (program, given), earlier = earlier, None
                 continue
             if masking is not None:
-                self._hidden.update(masking.hidden)
+                self._masked_counts.update(masking.masked_counts)
             if self._watch is None or not supervisor.replaced:
                 return supervisor, status
-            supervisor.carry_on()
+            supervisor.relay_in_background()
             earlier = program, given
             given = self._watch.take()
-            program = self._program(given)
+            program = self._make_program(given)
             self._output.note(f"restarted {given.argv[0]} because its variables changed")
 
     def end(self, supervisor: Supervisor, status: int) -> int:
@@ -75,19 +75,19 @@ class SupervisedCommand:
             self._report()
         if sys.platform != "win32":
             supervisor.interrupt_caller()
-        supervisor.carry_on()
+        supervisor.relay_in_background()
         if sys.platform != "win32":
-            status = end_as(status)
+            status = exit_like_child(status)
         elif supervisor.has_cut_output:
             self._output.warning(
                 "the command left a background process running; its further output cannot be masked and is discarded"
             )
         return status or int(bool(lost))  # the command cannot know that its output was lost
 
-    def _masking(self, prepared: Prepared) -> Masking:
-        from .masking import Masking
+    def _create_masking(self, prepared: ChildEnvironment) -> OutputMasking:
+        from .masking import OutputMasking
 
-        masking = Masking(prepared, self._options.mask_with)
+        masking = OutputMasking(prepared, self._options.mask_with)
         if masking.too_short:
             self._output.warning(f"too short to mask: {', '.join(masking.too_short)}")
         if masking.advice is not None:
@@ -95,7 +95,7 @@ class SupervisedCommand:
         return masking
 
     def _report(self) -> None:
-        for (name, stream), count in sorted(self._hidden.items()):
+        for (name, stream), count in sorted(self._masked_counts.items()):
             self._output.note(f"masked {name} {count} time{'' if count == 1 else 's'} in {stream}")
-        if not self._hidden:
+        if not self._masked_counts:
             self._output.note("nothing was masked")

@@ -7,22 +7,22 @@ from collections.abc import Mapping
 
 from ..errors import PlatformError
 from ..flow import Deadline
-from ..transports.processes import Command, Run, find
+from ..transports.processes import Command, RunProcess, find_program
 
 
-def drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: Mapping[str, str] = os.environ) -> str:
+def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: Mapping[str, str] = os.environ) -> str:
     """A part of the service's unit file; the service reads each value in ``$CREDENTIALS_DIRECTORY/NAME``.
 
     Raises:
         PlatformError: systemd-creds is not there, or cannot encrypt them.
         DeadlineError: it has not ended in time.
     """
-    program = find("systemd-creds", environment)
+    program = find_program("systemd-creds", environment)
     own = {name: value for name, value in environment.items() if name.startswith("SYSTEMD_")}
     parts = ["[Service]\n"]
     for name, value in values.items():
         command = Command([program, "encrypt", "--pretty", f"--name={name}", "-", "-"], own)
-        finished = Run(command, deadline, given=value).perform()
+        finished = RunProcess(command, deadline, given=value).perform()
         if finished.status != 0:
             raise PlatformError(
                 f"cannot encrypt {name}: {finished.complaint or f'systemd-creds exited with status {finished.status}'}",

@@ -10,15 +10,15 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from ..model.filters import FILTERS, KNOWN, filtered, unknown_in
+from ..model.filters import FILTER_NAMES, FILTERS, apply_filters, find_unknown_filter
 from ..model.named_tuple import NamedTuple
 from ..model.suggestions import suggest_name
 
-_PLACE: Final = re.compile(r"\{\{\{\{|\{\{(.*?)\}\}|\{\{", re.DOTALL)
+_SLOT: Final = re.compile(r"\{\{\{\{|\{\{(.*?)\}\}|\{\{", re.DOTALL)
 _INNER: Final = re.compile(r"\s*(fw://[^\s|{}]+|[A-Za-z_][A-Za-z0-9_]*)\s*((?:\|\s*[a-z0-9]*\s*)*)")
 
 
-class Hole(NamedTuple):
+class TemplateSlot(NamedTuple):
     """One ``{{ … }}`` expression in a template.
 
     Attributes:
@@ -46,15 +46,15 @@ class TemplateError(ValueError):
         self.column = column
 
 
-def parse(text: str) -> list[str | Hole]:
+def parse_template(text: str) -> list[str | TemplateSlot]:
     """The parts of a template.
 
     Raises:
         TemplateError: a place holds neither a name nor a reference, names an unknown filter, or has no end.
     """
-    parts: list[str | Hole] = []
+    parts: list[str | TemplateSlot] = []
     at = 0
-    for match in _PLACE.finditer(text):
+    for match in _SLOT.finditer(text):
         parts.append(text[at : match.start()])
         at = match.end()
         if match[0] == "{{{{":
@@ -68,16 +68,18 @@ def parse(text: str) -> list[str | Hole]:
         if inner is None:
             raise TemplateError("invalid expression: expected {{ NAME }} or {{ fw://SERVICE/NAME }}", line, column)
         filters = tuple(each.strip() for each in inner[2].split("|")[1:])
-        unknown = unknown_in(filters)
+        unknown = find_unknown_filter(filters)
         if unknown is not None:
             near = suggest_name(unknown, FILTERS)
-            advice = f"did you mean {near}?" if near else f"available filters: {KNOWN}"
+            advice = f"did you mean {near}?" if near else f"available filters: {FILTER_NAMES}"
             raise TemplateError(f"unknown filter {unknown!r}; {advice}", line, column)
-        parts.append(Hole(inner[1], filters, line, column))
+        parts.append(TemplateSlot(inner[1], filters, line, column))
     parts.append(text[at:])
     return [part for part in parts if part]
 
 
-def filled(parts: list[str | Hole], values: Mapping[str, str]) -> str:
+def render_template(parts: list[str | TemplateSlot], values: Mapping[str, str]) -> str:
     """The template with these values, by the names and references in its places."""
-    return "".join(part if isinstance(part, str) else filtered(values[part.wanted], part.filters) for part in parts)
+    return "".join(
+        part if isinstance(part, str) else apply_filters(values[part.wanted], part.filters) for part in parts
+    )

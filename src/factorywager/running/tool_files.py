@@ -23,10 +23,10 @@ from ..model.home import user_home
 from ..model.ref import HELPERS
 from ..model.reference import parse
 from ..tools.integrations import npm
-from ..transports.files.exchange import read_if_there
+from ..transports.files.exchange import read_if_exists
 from ..transports.files.reading import FileKind
-from ..transports.processes import Command, Run, find
-from .preparation import OF_NPM, Prepared
+from ..transports.processes import Command, RunProcess, find_program
+from .preparation import NPM_PREFIXES, ChildEnvironment
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -36,7 +36,7 @@ _KIND: Final = FileKind("an npm configuration file", 1 << 20)
 _SETTING: Final = b"npm_config_"
 _LOGIN: Final = b"npm_config_//"
 _GLOBAL: Final = b"npm_config_globalconfig"
-_PATIENCE: Final = 10.0  # seconds for npm to tell where a file is
+_NPM_TIMEOUT: Final = 10.0  # seconds for npm to tell where a file is
 _QUIET: Final = {"npm_config_update_notifier": "false", "npm_config_logs_max": "0"}
 
 # The commands of npm 11 and pnpm 10 that send requests to a registry, with their aliases.
@@ -50,17 +50,17 @@ _REGISTRY_COMMANDS: Final = re.compile(
 _SCRIPT_COMMANDS: Final = ("run", "run-script", "start", "stop", "restart", "test", "t", "exec", "x")
 
 
-def named_by_tool(parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+def list_npm_references(parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """The variables that npm's environment needs, each with a reference."""
     environment = {os.fsdecode(name): os.fsdecode(value) for name, value in parent.items()}
-    listed, text = map(_text, npm.paths(environment, user_home() or os.devnull, os.path.lexists))
-    return {name.encode(): reference.encode() for name, reference in npm.variables(listed, text).items()}
+    listed, text = map(_read_text, npm.paths(environment, user_home() or os.devnull, os.path.lexists))
+    return {name.encode(): reference.encode() for name, reference in npm.list_missing_variables(listed, text).items()}
 
 
 def find_unneeded_logins(
     operations: Operations, argv: Sequence[str], variables: Mapping[bytes, bytes]
 ) -> Flow[dict[str, str]]:
-    """Return the protected entries of `named_by_tool`, by variable, if the command does not use a registry.
+    """Return the protected entries of `list_npm_references`, by variable, if the command does not use a registry.
 
     Otherwise the user would learn to approve a prompt that gives a publishing token to every development server.
     """
@@ -83,29 +83,29 @@ def _uses_registry(argv: Sequence[str]) -> bool:
     return not any(os.path.exists(folder / "node_modules" / ".bin" / program) for folder in folders)
 
 
-def _text(path: str) -> str:
+def _read_text(path: str) -> str:
     if not os.path.isfile(path):  # a pipe can be read only once, and that is npm's
         return ""
-    return (read_if_there(path, _KIND) or b"").decode("utf-8", "replace")
+    return (read_if_exists(path, _KIND) or b"").decode("utf-8", "replace")
 
 
-def check(found: Mapping[bytes, bytes]) -> None:
+def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:
     """Reject a multi-line value for npm, which would print it in its error about an invalid header.
 
     Raises:
         CorruptError: one of them has several.
     """
     for name, value in found.items():
-        if name.lower().startswith(OF_NPM) and len(value.splitlines()) > 1:
+        if name.lower().startswith(NPM_PREFIXES) and len(value.splitlines()) > 1:
             raise CorruptError(
                 f"{name.decode(errors='backslashreplace')}: the value has multiple lines, which npm does not support",
                 hint="store a single-line value under this name",
             )
 
 
-def without_values(prepared: Prepared) -> Flow[Prepared]:
+def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
     """The environment of npm behind the broker: placeholders are in the place of its logins."""
-    from ..tools.placeholders import placeholder
+    from ..tools.placeholders import request_placeholder
 
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
@@ -115,7 +115,7 @@ def without_values(prepared: Prepared) -> Flow[Prepared]:
         value = environment.pop(name)
         try:
             plain = b64decode(value) if is_encoded else value
-            mark = (yield from placeholder(name.decode(), plain, place, Deadline(_PATIENCE), texts)).encode()
+            mark = (yield from request_placeholder(name.decode(), plain, place, Deadline(_NPM_TIMEOUT), texts)).encode()
         except (AccessDeniedError, ValueError) as error:
             warn(f"cannot pass npm its credentials for {place}: {error}", BestPracticeWarning)
         else:
@@ -124,7 +124,7 @@ def without_values(prepared: Prepared) -> Flow[Prepared]:
     return prepared._replace(environment=environment, secret=secret)
 
 
-def global_file(program: str, prepared: Prepared) -> Flow[bytes | None]:
+def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes | None]:
     """npm's global file with the credentials in it; ``None`` if there are none, or npm does not tell where that file
     is.
 
@@ -134,20 +134,20 @@ def global_file(program: str, prepared: Prepared) -> Flow[bytes | None]:
     logins = {name: value for name, value in prepared.environment.items() if name.startswith(_LOGIN)}
     if not logins or not hasattr(os, "memfd_create"):
         return None
-    path = yield from _global_path(program, prepared)
+    path = yield from _find_global_path(program, prepared)
     if path is None:
         return None
     try:
-        present = _text(path)
+        present = _read_text(path)
     except AccessDeniedError:  # npm goes on without it, too
         present = ""
     try:
-        return f"{present}\n{''.join(_lines(logins))}".encode()
+        return f"{present}\n{''.join(_format_lines(logins))}".encode()
     except ValueError:  # a value that no file of npm's can hold
         return None
 
 
-def _global_path(program: str, prepared: Prepared) -> Flow[str | None]:
+def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | None]:
     """The path of npm's global file, which depends on its own settings, and on where Node is."""
     environment = {
         os.fsdecode(name): os.fsdecode(value)
@@ -157,21 +157,21 @@ def _global_path(program: str, prepared: Prepared) -> Flow[str | None]:
     beside = os.path.dirname(os.path.abspath(program)) if "/" in program else ""
     places = filter(None, (beside, environment.get("PATH")))
     try:
-        argv = [find("npm", {"PATH": os.pathsep.join(places)}), "config", "get", "globalconfig"]
-        done = yield Run(Command(argv, {**environment, **_QUIET}), Deadline(_PATIENCE))
+        argv = [find_program("npm", {"PATH": os.pathsep.join(places)}), "config", "get", "globalconfig"]
+        done = yield RunProcess(Command(argv, {**environment, **_QUIET}), Deadline(_NPM_TIMEOUT))
     except (PlatformError, DeadlineError):
         return None
     return os.fsdecode(done.output).strip() or None if done.status == 0 else None
 
 
-def _lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
-    from ..formats.npmrc import written
+def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
+    from ..formats.npmrc import quote_npmrc_value
 
     for name, value in logins.items():
-        yield f"{name.removeprefix(_SETTING).decode()}={written(value.decode())}\n"
+        yield f"{name.removeprefix(_SETTING).decode()}={quote_npmrc_value(value.decode())}\n"
 
 
-def name_global_file(
+def serve_global_npmrc(
     program: str, environment: dict[bytes, bytes], text: bytes, files: MemoryFiles | None, *, inherited: bool
 ) -> MemoryFiles | None:
     """Give npm the global file, in the place of the variables unless it is pnpm.

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final, Generic, TypeVar
 from ..errors import ArgumentValueError, FactoryWagerError, StoreError
 from ..flow.blocking import run
 from ..model.named_tuple import NamedTuple
-from ..transports.supervision.child import in_background
+from ..transports.supervision.child import start_background_thread
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -29,9 +29,9 @@ T = TypeVar("T")
 
 # Files are looked at, not subscribed to: a dozen stat(2) twice a second take 20 us, and they see what inotify(7) does
 # not: changes in network folders, in those that a container shares with its host, and behind links.
-_BETWEEN_LOOKS: Final = 0.5  # seconds
-_QUIET: Final = 0.1  # seconds without a further change, after which a series of them is over
-_BEFORE_NEXT_TRY: Final = 5.0  # seconds, when the store has gone away or is locked
+_POLL_INTERVAL: Final = 0.5  # seconds
+_DEBOUNCE: Final = 0.1  # seconds without a further change, after which a series of them is over
+_RETRY_DELAY: Final = 5.0  # seconds, when the store has gone away or is locked
 
 
 class RunWatch(Generic[T]):
@@ -59,17 +59,17 @@ class RunWatch(Generic[T]):
         self.signal = signal_
         self.restarts = restarts
         self._operations = operations
-        self._again = again
+        self._reload = again
         self._paths = paths
         self._report = report
         self._noticed = threading.Event()
         self._closed = threading.Event()
         self._main = threading.get_ident()
-        self._files: dict[str, _Status | None] = {}
-        self._given: T | None = None  # the latest, whether the command has it yet or not
-        self._told: T | None = None
+        self._files: dict[str, _FileStatus | None] = {}
+        self._latest: T | None = None  # the latest, whether the command has it yet or not
+        self._announced: T | None = None
         self._watch: StoreWatch | None = None
-        self._failed = ""
+        self._last_error = ""
         self._since = 0
 
     def start(self) -> None:
@@ -80,17 +80,17 @@ class RunWatch(Generic[T]):
         except ArgumentValueError as error:
             self._report(f"{error}; watching files only")
         else:
-            in_background(self._hear, "watch")
+            start_background_thread(self._listen_to_store, "watch")
 
     def begin(self, given: T) -> None:
         """Look for changes from now on: the command is about to start with this input."""
-        self._given = self._told = given
-        self._files = self._statuses()
+        self._latest = self._announced = given
+        self._files = self._stat_files()
         if any(status is not None and status.changed >= self._since for status in self._files.values()):
             self._noticed.set()  # it was written while we were reading
-        in_background(self._look, "watch")
+        start_background_thread(self._poll, "watch")
 
-    def look(self) -> None:
+    def request_check(self) -> None:
         """Look for changed input soon; may be called on any thread."""
         self._noticed.set()
 
@@ -103,20 +103,20 @@ class RunWatch(Generic[T]):
     # --- for the supervisor -------------------------------------------------------------------
 
     def is_due(self) -> bool:
-        given = self._given  # read once: a thread may find another at any moment
-        due = self._told is not given
-        self._told = given
+        given = self._latest  # read once: a thread may find another at any moment
+        due = self._announced is not given
+        self._announced = given
         return due
 
     def take(self) -> T:
         """The input for the next command."""
-        assert self._given is not None
-        self._told = self._given
-        return self._told
+        assert self._latest is not None
+        self._announced = self._latest
+        return self._announced
 
     # --- on threads ---------------------------------------------------------------------------
 
-    def _hear(self) -> None:
+    def _listen_to_store(self) -> None:
         while not self._closed.is_set():
             try:
                 if self._watch is None:
@@ -126,45 +126,45 @@ class RunWatch(Generic[T]):
                 self._noticed.set()
             except StoreError:  # it has gone away, and may come back
                 self._watch = None
-                self._closed.wait(_BEFORE_NEXT_TRY)
+                self._closed.wait(_RETRY_DELAY)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         again_at = inf
         while not self._closed.is_set():
-            noticed = self._noticed.wait(_BETWEEN_LOOKS)
-            if not noticed and self._statuses() == self._files and time.monotonic() < again_at:
+            noticed = self._noticed.wait(_POLL_INTERVAL)
+            if not noticed and self._stat_files() == self._files and time.monotonic() < again_at:
                 continue
-            self._settle()
+            self._wait_until_quiet()
             try:
-                found = self._again()
+                found = self._reload()
             except FactoryWagerError as error:
-                if str(error) != self._failed and not self._closed.is_set():
-                    self._failed = str(error)
+                if str(error) != self._last_error and not self._closed.is_set():
+                    self._last_error = str(error)
                     self._report(
                         f"cannot reload, so the command keeps its current values: {error}"
                         + (f"; {error.hint}" if error.hint else "")
                     )
-                again_at = time.monotonic() + _BEFORE_NEXT_TRY if isinstance(error, StoreError) else inf
+                again_at = time.monotonic() + _RETRY_DELAY if isinstance(error, StoreError) else inf
                 continue
-            self._failed, again_at = "", inf
-            if found != self._given:
-                self._given = found
+            self._last_error, again_at = "", inf
+            if found != self._latest:
+                self._latest = found
                 if sys.platform != "win32":  # there the supervisor polls `is_due`
                     signal.pthread_kill(self._main, signal.SIGCHLD)
 
-    def _settle(self) -> None:
+    def _wait_until_quiet(self) -> None:
         """Wait until nothing changes any more."""
         while True:
             self._noticed.clear()
-            self._files = self._statuses()
-            if not self._noticed.wait(_QUIET) and self._statuses() == self._files:
+            self._files = self._stat_files()
+            if not self._noticed.wait(_DEBOUNCE) and self._stat_files() == self._files:
                 return
 
-    def _statuses(self) -> dict[str, _Status | None]:
-        return {path: _status(path) for path in self._paths()}
+    def _stat_files(self) -> dict[str, _FileStatus | None]:
+        return {path: _stat_file(path) for path in self._paths()}
 
 
-class _Status(NamedTuple):
+class _FileStatus(NamedTuple):
     """The attributes that change when a file does."""
 
     device: int
@@ -173,16 +173,16 @@ class _Status(NamedTuple):
     changed: int  # nanoseconds: when it was written, moved here, or given other rights (stat(2), st_ctime)
 
 
-def _status(path: str) -> _Status | None:
+def _stat_file(path: str) -> _FileStatus | None:
     try:
         found = os.stat(path)
     except OSError:
         return None
     changed = found.st_mtime_ns if sys.platform == "win32" else found.st_ctime_ns  # there, st_ctime is the creation
-    return _Status(found.st_dev, found.st_ino, found.st_size, changed)
+    return _FileStatus(found.st_dev, found.st_ino, found.st_size, changed)
 
 
-def signal_named(name: str) -> int:
+def parse_signal(name: str) -> int:
     """The number of a signal: ``SIGTERM``, or ``TERM``.
 
     Raises:

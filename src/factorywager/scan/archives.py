@@ -17,46 +17,46 @@ from collections.abc import Callable, Iterator
 from typing import IO, Any, Final, TypeAlias, cast
 
 from ..flow.pieces import Steps
-from .dumps import of_postgresql, of_redis
-from .enclosed import Delta, of_text
+from .dumps import iter_postgresql_streams, iter_redis_strings
+from .enclosed import DeltaHunk, iter_embedded_streams
 from .finding import Findings, ScanTarget
 from .locator import FileLocator
-from .pdf import of_pdf
+from .pdf import iter_pdf_streams
 from .scanner import Scanner
 from .unpacking import (
-    DOUBTFUL,
-    LARGEST_HELD,
-    OPAQUE,
-    Again,
-    Bounds,
-    Inflated,
-    Section,
-    TooMuch,
-    Unpacked,
-    Zst,
-    kind_of,
-    of_pack,
-    of_zip_member,
-    xz,
+    MAX_IN_MEMORY,
+    UNSUPPORTED_KINDS,
+    WEAK_MAGIC_KINDS,
+    DecompressingReader,
+    LimitReached,
+    ReplayReader,
+    SectionReader,
+    UnpackLimits,
+    ZlibDecompressor,
+    ZstdReader,
+    detect_archive,
+    iter_pack_objects,
+    make_xz_decompressor,
+    open_zip_member,
 )
 
 TEXT: Final = "text"  # the kind of a text with other data in it
-_LARGEST_HEADER: Final = 256 << 10  # bytes of a name or a pax header in a tar
-_MOST_HEADERS: Final = 256  # global ones of a tar, which are kept
-_DOUBT: Final = 64  # bytes that text that only begins like an archive may give
-_LARGEST_DIRECTORY: Final = 16 << 20  # bytes of a zip's central directory; 100,000 members have some 10 MB
+_MAX_HEADER_SIZE: Final = 256 << 10  # bytes of a name or a pax header in a tar
+_MAX_GLOBAL_HEADERS: Final = 256  # global ones of a tar, which are kept
+_FALSE_MATCH_BYTES: Final = 64  # bytes that text that only begins like an archive may give
+_MAX_DIRECTORY_SIZE: Final = 16 << 20  # bytes of a zip's central directory; 100,000 members have some 10 MB
 
-_Unpacker: TypeAlias = "Callable[[_Visit, ScanTarget, IO[bytes], int], Steps[None]]"
+_Unpacker: TypeAlias = "Callable[[_ArchiveWalk, ScanTarget, IO[bytes], int], Steps[None]]"
 
 
-class Archives:
+class ArchiveSearch:
     """Searches what is in archives.
 
     Args:
         bounds: the limits; a zip bomb ends there, and is reported as unpacked in part.
     """
 
-    def __init__(self, scanner: Scanner, findings: Findings, bounds: Bounds) -> None:
+    def __init__(self, scanner: Scanner, findings: Findings, bounds: UnpackLimits) -> None:
         self._scanner = scanner
         self._findings = findings
         self._bounds = bounds
@@ -65,7 +65,7 @@ class Archives:
         """Search an open archive.
 
         Args:
-            kind: as `kind_of` recognized it.
+            kind: as `detect_archive` recognized it.
             size: the number of its bytes in the scanner's buffer.
         """
         found, accepted = self._findings.found, self._findings.accepted_values
@@ -75,35 +75,37 @@ class Archives:
             yield from self._scanner.stream(FileLocator(target), raw.readinto, size)
             last, last_accepted = len(found), len(accepted)
             raw.seek(0)
-            visit = _Visit(self._scanner, self._findings, self._bounds)
+            visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
             yield from visit.unpack(kind, target._replace(place="archive"), cast("IO[bytes]", raw), 1)
         # a value that is both in the packed bytes and in a member is reported once, in the member
         members = {*(finding.fingerprint for finding in found[last:]), *accepted[last_accepted:]}
         found[first:last] = [finding for finding in found[first:last] if finding.fingerprint not in members]
 
-    def search_within(self, target: ScanTarget, descriptor: int) -> Steps[None]:
+    def search_embedded(self, target: ScanTarget, descriptor: int) -> Steps[None]:
         """Search the packed data within an open file of text."""
         with open(descriptor, "rb", buffering=0, closefd=False) as raw:
             raw.seek(0)
-            visit = _Visit(self._scanner, self._findings, self._bounds)
+            visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
             yield from visit.unpack(TEXT, target._replace(place="archive"), cast("IO[bytes]", raw), 1)
 
-    def search_shown(self, target: ScanTarget) -> Steps[None]:
+    def search_buffered(self, target: ScanTarget) -> Steps[None]:
         """Search the packed data within the text that was searched last and cannot be read again."""
         window = self._scanner.window
         text = None if window.base else window.buffer[: window.filled]
-        yield from _Visit(self._scanner, self._findings, self._bounds).within(target._replace(place="archive"), 0, text)
+        yield from _ArchiveWalk(self._scanner, self._findings, self._bounds).within(
+            target._replace(place="archive"), 0, text
+        )
 
-    def search_held(self, kind: str, target: ScanTarget, packed: bytes | bytearray) -> Steps[None]:
+    def search_in_memory(self, kind: str, target: ScanTarget, packed: bytes | bytearray) -> Steps[None]:
         """Search what is in an archive in memory.
 
         .. versionadded:: 1.4
         """
-        visit = _Visit(self._scanner, self._findings, self._bounds)
+        visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
         yield from visit.unpack(kind, target, io.BytesIO(packed), 1)
 
 
-class _Visit:
+class _ArchiveWalk:
     """Unpacks one file and the archives nested in it, until a limit is reached.
 
     Attributes:
@@ -111,7 +113,7 @@ class _Visit:
         is_doubtful: whether the data may only begin like packed data: examples and random digits do.
     """
 
-    def __init__(self, scanner: Scanner, findings: Findings, bounds: Bounds) -> None:
+    def __init__(self, scanner: Scanner, findings: Findings, bounds: UnpackLimits) -> None:
         self._scanner = scanner
         self._findings = findings
         self._bounds = bounds
@@ -132,17 +134,17 @@ class _Visit:
         size = self._size
         try:
             yield from _UNPACKERS[kind](self, target, raw, depth)
-        except TooMuch as bound:
+        except LimitReached as bound:
             if depth > 1:
                 raise
             self.skip(target.path, f"only partly unpacked: {bound}")
         except NotImplementedError:
             self.skip(target.path, f"unsupported archive format: {kind}")
             return False
-        except _DAMAGE as error:
-            if (kind in DOUBTFUL or self.is_doubtful) and self._size - size < _DOUBT:
+        except _DAMAGE_ERRORS as error:
+            if (kind in WEAK_MAGIC_KINDS or self.is_doubtful) and self._size - size < _FALSE_MATCH_BYTES:
                 return False  # it only begins like one
-            self.skip(target.path, f"only partly unpacked: {_why(error, kind)}")
+            self.skip(target.path, f"only partly unpacked: {_describe_damage(error, kind)}")
             return False
         return True
 
@@ -150,8 +152,8 @@ class _Visit:
         """Search one member, or unpack it in turn."""
         self._members += 1
         if self._members > self._bounds.members:
-            raise TooMuch(f"more than {self._bounds.members:,} members")
-        bounded = _Bounded(self, raw)
+            raise LimitReached(f"more than {self._bounds.members:,} members")
+        bounded = _BoundedReader(self, raw)
         buffer = self._scanner.window.buffer
         size = 0
         with memoryview(buffer) as view:
@@ -161,22 +163,22 @@ class _Visit:
                 if not count:
                     break
                 size += count
-        kind = kind_of(buffer, size)
+        kind = detect_archive(buffer, size)
         if kind is None:
             self._findings.searched["archive"] += 1
             bounded.text = buffer[:size]
             yield from self._scanner.stream(FileLocator(target), bounded.readinto, size)
-            if self._scanner.enclosing:
+            if self._scanner.with_embedded_data:
                 yield from self.within(target, depth, bounded.text)
             if bounded.error is not None:
                 raise bounded.error
             return
         first = bytes(memoryview(buffer)[:size])
-        inner: IO[bytes] = cast("IO[bytes]", Again(first, bounded))
+        inner: IO[bytes] = cast("IO[bytes]", ReplayReader(first, bounded))
         if kind == "zip":
-            inner = io.BytesIO(inner.read(LARGEST_HELD))
+            inner = io.BytesIO(inner.read(MAX_IN_MEMORY))
             if bounded.readinto(memoryview(bytearray(1))):
-                self.skip(target.path, f"nested zip file is larger than {LARGEST_HELD:,} bytes")
+                self.skip(target.path, f"nested zip file is larger than {MAX_IN_MEMORY:,} bytes")
                 return
         if not (yield from self.unpack(kind, target, inner, depth + 1)):
             buffer[: len(first)] = first
@@ -200,10 +202,10 @@ class _Visit:
         """Add bytes that came out of the file; raise at the bound."""
         self._size += size
         if self._size > self._bounds.size:
-            raise TooMuch(f"more than {self._bounds.size:,} bytes unpacked")
+            raise LimitReached(f"more than {self._bounds.size:,} bytes unpacked")
 
 
-def _zip(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+def _unpack_zip(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
     _check_directory(raw)
     with zipfile.ZipFile(raw) as archive:
         members = archive.infolist()
@@ -220,10 +222,10 @@ def _zip(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps
             if head[:4] != b"PK\3\4":
                 raise EOFError
             raw.seek(int.from_bytes(head[26:28], "little") + int.from_bytes(head[28:30], "little"), io.SEEK_CUR)
-            section = cast("IO[bytes]", Section(raw, info.compress_size))
-            yield from visit.member(inner, of_zip_member(info.compress_type, section), depth)
-        except (NotImplementedError, *_DAMAGE) as error:
-            visit.skip(inner.path, _why(error, "zip"))
+            section = cast("IO[bytes]", SectionReader(raw, info.compress_size))
+            yield from visit.member(inner, open_zip_member(info.compress_type, section), depth)
+        except (NotImplementedError, *_DAMAGE_ERRORS) as error:
+            visit.skip(inner.path, _describe_damage(error, "zip"))
 
 
 def _check_directory(raw: IO[bytes]) -> None:
@@ -236,8 +238,8 @@ def _check_directory(raw: IO[bytes]) -> None:
         directory = int.from_bytes(tail[at + 12 : at + 16], "little")
         if at_64 >= 0:
             directory = int.from_bytes(tail[at_64 + 40 : at_64 + 48], "little")
-        if directory > _LARGEST_DIRECTORY:
-            raise TooMuch(f"central directory is larger than {_LARGEST_DIRECTORY:,} bytes")
+        if directory > _MAX_DIRECTORY_SIZE:
+            raise LimitReached(f"central directory is larger than {_MAX_DIRECTORY_SIZE:,} bytes")
     raw.seek(0)
 
 
@@ -247,40 +249,40 @@ class _TarInfo(tarfile.TarInfo):
     @classmethod
     def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _TarInfo:
         info = super().frombuf(buf, encoding, errors)
-        if info.type in _HEADERS and info.size > _LARGEST_HEADER:
-            raise TooMuch(f"header is larger than {_LARGEST_HEADER:,} bytes")
+        if info.type in _HEADERS and info.size > _MAX_HEADER_SIZE:
+            raise LimitReached(f"header is larger than {_MAX_HEADER_SIZE:,} bytes")
         return info
 
 
 _HEADERS: Final = (b"x", b"g", b"X", b"L", b"K")  # those of pax, and GNU's long names
 
 
-def _tar(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+def _unpack_tar(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
     with tarfile.open(fileobj=raw, mode="r|", tarinfo=_TarInfo) as archive:
         while (info := archive.next()) is not None:
             vars(archive)["members"].clear()  # they are kept otherwise, with their headers
-            if len(archive.pax_headers) > _MOST_HEADERS:
-                raise TooMuch(f"more than {_MOST_HEADERS} global headers")
+            if len(archive.pax_headers) > _MAX_GLOBAL_HEADERS:
+                raise LimitReached(f"more than {_MAX_GLOBAL_HEADERS} global headers")
             member = archive.extractfile(info) if info.isreg() else None
             if member is not None:
                 yield from visit.member(target._replace(path=f"{target.path}!{info.name}"), member, depth)
 
 
-def _single(opened: Callable[[IO[bytes]], Any]) -> _Unpacker:
+def _single_stream(opened: Callable[[IO[bytes]], Any]) -> _Unpacker:
     """An unpacker for formats with one member, which has no name."""
 
-    def unpack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+    def unpack(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         with opened(raw) as stream:
             yield from visit.member(target._replace(path=f"{target.path}!"), stream, depth)
 
     return unpack
 
 
-def _ar(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+def _unpack_ar(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
     """Search the members of a Debian package or a static library (ar(5))."""
     raw.read(8)
     while len(head := raw.read(60)) == 60 and head[58:] == b"`\n":
-        section = Section(raw, int(head[48:58]))
+        section = SectionReader(raw, int(head[48:58]))
         name = head[:16].decode("latin-1").rstrip().rstrip("/")
         yield from visit.member(target._replace(path=f"{target.path}!{name}"), section, depth)
         section.drain()
@@ -288,9 +290,9 @@ def _ar(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[
             raw.read(1)
 
 
-def _pack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+def _unpack_git_pack(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
     deltas = 0
-    for name, stream in of_pack(raw):
+    for name, stream in iter_pack_objects(raw):
         deltas += name.startswith("delta")
         yield from visit.member(target._replace(path=f"{target.path}!{name}"), stream, depth)
         visit.drain(stream)
@@ -298,18 +300,18 @@ def _pack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Step
         visit.skip(target.path, "git pack without an index: only the inserted text of its deltas was searched")
 
 
-def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.BytesIO]]]) -> _Unpacker:
+def _embedded_streams(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.BytesIO]]]) -> _Unpacker:
     """An unpacker for packed data among other data."""
 
-    def unpack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+    def unpack(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         for name, stream in streams(raw):
-            if isinstance(stream, Delta):
+            if isinstance(stream, DeltaHunk):
                 visit.skip(f"{target.path}!{name}", "binary patch contains only parts of the file")
             was_doubtful, visit.is_doubtful = visit.is_doubtful, True
             try:
                 yield from visit.member(target._replace(path=f"{target.path}!{name}"), stream, depth)
                 visit.drain(stream)
-            except _DAMAGE:
+            except _DAMAGE_ERRORS:
                 continue  # it only begins like one, or is encrypted
             finally:
                 visit.is_doubtful = was_doubtful
@@ -317,30 +319,30 @@ def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.
     return unpack
 
 
-def _not_unpacked(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
+def _unsupported(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
     raise NotImplementedError
     yield
 
 
 _UNPACKERS: Final[dict[str, _Unpacker]] = {
-    "zip": _zip,
-    "tar": _tar,
-    "ar": _ar,
-    "gz": _single(lambda raw: Unpacked(raw, lambda: Inflated(31))),
-    "zlib": _single(lambda raw: Unpacked(raw, lambda: Inflated(15), several=False)),
-    "bz2": _single(lambda raw: Unpacked(raw, bz2.BZ2Decompressor)),
-    "xz": _single(lambda raw: Unpacked(raw, xz)),
-    "lzma": _single(lambda raw: Unpacked(raw, xz, several=False)),
-    "zst": _single(Zst),
-    "pack": _pack,
-    "pdf": _among(of_pdf),
-    TEXT: _among(of_text),
-    "postgresql": _among(of_postgresql),
-    "redis": _among(of_redis),
-    **dict.fromkeys(("7z", "rar", *OPAQUE), _not_unpacked),
+    "zip": _unpack_zip,
+    "tar": _unpack_tar,
+    "ar": _unpack_ar,
+    "gz": _single_stream(lambda raw: DecompressingReader(raw, lambda: ZlibDecompressor(31))),
+    "zlib": _single_stream(lambda raw: DecompressingReader(raw, lambda: ZlibDecompressor(15), several=False)),
+    "bz2": _single_stream(lambda raw: DecompressingReader(raw, bz2.BZ2Decompressor)),
+    "xz": _single_stream(lambda raw: DecompressingReader(raw, make_xz_decompressor)),
+    "lzma": _single_stream(lambda raw: DecompressingReader(raw, make_xz_decompressor, several=False)),
+    "zst": _single_stream(ZstdReader),
+    "pack": _unpack_git_pack,
+    "pdf": _embedded_streams(iter_pdf_streams),
+    TEXT: _embedded_streams(iter_embedded_streams),
+    "postgresql": _embedded_streams(iter_postgresql_streams),
+    "redis": _embedded_streams(iter_redis_strings),
+    **dict.fromkeys(("7z", "rar", *UNSUPPORTED_KINDS), _unsupported),
 }
 
-_DAMAGE: Final = (
+_DAMAGE_ERRORS: Final = (
     EOFError,
     OSError,
     ValueError,
@@ -355,7 +357,7 @@ _DAMAGE: Final = (
 )
 
 
-def _why(error: BaseException, kind: str) -> str:
+def _describe_damage(error: BaseException, kind: str) -> str:
     """The damage in our own words: the libraries' messages may quote the file."""
     if isinstance(error, NotImplementedError):
         return "unsupported compression method"
@@ -364,15 +366,15 @@ def _why(error: BaseException, kind: str) -> str:
     return f"damaged, or not a {kind} file"
 
 
-class _Bounded:
+class _BoundedReader:
     """Counts the bytes that come out of an archive.  Damage, or a bound, ends it; what came before is searched first.
 
     Attributes:
         error: the error that ended it.
-        text: if it is not ``None``, what is read is added, up to `LARGEST_HELD`.
+        text: if it is not ``None``, what is read is added, up to `MAX_IN_MEMORY`.
     """
 
-    def __init__(self, visit: _Visit, raw: Any) -> None:
+    def __init__(self, visit: _ArchiveWalk, raw: Any) -> None:
         self.error: Exception | None = None
         self.text: bytearray | None = None
         self._visit = visit
@@ -384,12 +386,12 @@ class _Bounded:
         try:
             count = int(self._raw.readinto(into))
             self._visit.counts(count)
-        except (TooMuch, *_DAMAGE) as error:
+        except (LimitReached, *_DAMAGE_ERRORS) as error:
             self.error = error
             return 0
         if self.text is not None:
             self.text += into[:count]
-            self.text = self.text if len(self.text) <= LARGEST_HELD else None
+            self.text = self.text if len(self.text) <= MAX_IN_MEMORY else None
         return count
 
     def read(self, size: int) -> bytes:

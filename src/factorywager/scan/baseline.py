@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ..errors import ArgumentValueError, CorruptError, NotFoundError
 from ..flow import Deadline, Flow, Work
 from ..model.stored_format import StoredFormat
-from ..transports.files.descriptor import Failures
-from ..transports.files.reading import FileKind, named, reading_named
-from ..transports.files.writing import rehearse_over, write_over
+from ..transports.files.descriptor import FileErrors
+from ..transports.files.reading import FileKind, describe_path, read_user_file_flow
+from ..transports.files.writing import check_can_write, write_atomically
 from .document import finding_document
 from .identity import is_keyless
 
 if TYPE_CHECKING:
     from ..ledger.fingerprints import Fingerprints
-    from .earlier_baseline import EarlierFindings
-    from .scan import Report
+    from .earlier_baseline import LegacyFindings
+    from .scan import ScanReport
 
 FORMAT: Final = StoredFormat("the scan baseline", 2)
-_WITHOUT_NUMBER: Final = 2  # `scan --json`, and the first baselines of this format, name their key but no format
+_IMPLIED_FORMAT: Final = 2  # `scan --json`, and the first baselines of this format, name their key but no format
 
 _HINT: Final = "run `fw scan --write-baseline FILE` to create a baseline"
-_BASELINE: Final = FileKind("a baseline", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
-_PATIENCE: Final = 60.0  # seconds, if it is a pipe
+_BASELINE: Final = FileKind("a baseline", 64 << 20, FileErrors(hints={NotFoundError: _HINT}), _HINT)
+_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 
 class Baseline(NamedTuple):
@@ -43,7 +43,7 @@ class Baseline(NamedTuple):
     path: str
     identities: frozenset[str]
     key_id: str | None
-    earlier: EarlierFindings | None = None
+    earlier: LegacyFindings | None = None
 
     @property
     def has_key(self) -> bool:
@@ -61,7 +61,7 @@ class Baseline(NamedTuple):
             ArgumentValueError: the baseline was made with another key.
         """
         if self.earlier is not None:
-            if not self.earlier.are_of(fingerprints):
+            if not self.earlier.match_key(fingerprints):
                 raise ArgumentValueError(
                     f"{self.path}: this baseline was created by version 1.3 with a key that is not in this store",
                     hint="use the store that created it, or run `fw scan --write-baseline FILE` to create a new "
@@ -90,24 +90,24 @@ def read(path: str) -> Flow[Baseline]:
     """
     from json import loads
 
-    deadline = Deadline(_PATIENCE)
-    raw = (yield from reading_named(path, _BASELINE, deadline)).raw
+    deadline = Deadline(_TIMEOUT)
+    raw = (yield from read_user_file_flow(path, _BASELINE, deadline)).raw
     try:
         document = loads(raw)
-        number = document.get("format", _WITHOUT_NUMBER if "fingerprint_key" in document else None)
-        if FORMAT._replace(what=named(path)).checked(number) == 1:
-            from .earlier_baseline import EarlierFindings
+        number = document.get("format", _IMPLIED_FORMAT if "fingerprint_key" in document else None)
+        if FORMAT._replace(what=describe_path(path)).check_version(number) == 1:
+            from .earlier_baseline import LegacyFindings
 
-            return Baseline(path, frozenset(), None, EarlierFindings(document["found"]))
+            return Baseline(path, frozenset(), None, LegacyFindings(document["found"]))
         key_id = document["fingerprint_key"]
         if key_id is not None and not isinstance(key_id, str):
             raise TypeError
         return Baseline(path, frozenset(str(finding["id"]) for finding in document["found"]), key_id)
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
-        raise CorruptError(f"{named(path)}: not a valid baseline file", hint=_HINT) from None
+        raise CorruptError(f"{describe_path(path)}: not a valid baseline file", hint=_HINT) from None
 
 
-def write(path: str, report: Report) -> Flow[None]:
+def write(path: str, report: ScanReport) -> Flow[None]:
     """Write a baseline that accepts everything a report found, in place of what the file held.
 
     The same findings make the same text, so that version control shows what changed.
@@ -120,18 +120,18 @@ def write(path: str, report: Report) -> Flow[None]:
     from json import dumps
 
     findings = [finding._replace(exposure=None) for finding in report.findings]
-    found = sorted(map(finding_document, findings), key=_identity)
+    found = sorted(map(finding_document, findings), key=_sort_key)
     text = dumps({"format": FORMAT.number, "fingerprint_key": report.key_id, "found": found}, indent=2) + "\n"
-    yield Work(lambda: write_over(str(Path(path).absolute()), text.encode(), 0o644), Deadline(_PATIENCE))
+    yield Work(lambda: write_atomically(str(Path(path).absolute()), text.encode(), 0o644), Deadline(_TIMEOUT))
 
 
-def rehearse(path: str) -> Flow[None]:
+def check_write(path: str) -> Flow[None]:
     """Refuse what `write` would refuse, before anything is searched.
 
     .. versionadded:: 1.4
     """
-    yield Work(lambda: rehearse_over(str(Path(path).absolute())), Deadline(_PATIENCE))
+    yield Work(lambda: check_can_write(str(Path(path).absolute())), Deadline(_TIMEOUT))
 
 
-def _identity(finding: dict[str, Any]) -> tuple[str, int]:
+def _sort_key(finding: dict[str, Any]) -> tuple[str, int]:
     return finding["id"], finding["offset"]

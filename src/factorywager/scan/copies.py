@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 UNKNOWN: Final = -1  # `Hit.stored` of what is not a stored value
 
-_AROUND: Final = 256  # bytes before a copy that show what it is part of
+_CONTEXT_BYTES: Final = 256  # bytes before a copy that show what it is part of
 _HEADER: Final = 75  # bytes of a word in a header at most, in which `_` is a space (RFC 2047, 2 and 4.2)
 _COLON: Final = 0x3A
 _DELIMITERS: Final = (b"/", b" ", b"\t", b"\r", b"\n")  # none of them is in the account of a URL
@@ -42,7 +42,7 @@ class Hit(NamedTuple):
         return self.stored == UNKNOWN
 
 
-class Copies:
+class IdenticalCopies:
     """A run of identically encoded copies of a value, in the order in which they occur.
 
     Args:
@@ -55,7 +55,7 @@ class Copies:
 
     def __init__(self, view: memoryview, stored: int, at: int, begin: int, end: int, kind: str) -> None:
         self._stored = stored
-        self._kind, low, high = _in_context(view, kind, begin, end)
+        self._kind, low, high = _classify_by_context(view, kind, begin, end)
         self._text = view[low:high]  # with the context that makes a copy one of the same kind
         self._before = at - low
         self._to_begin = begin - low
@@ -84,7 +84,7 @@ class Copies:
             yield Hit(self._stored, self._kind, self._begins[-1], self.end, more=more)
 
 
-def _in_context(view: memoryview, kind: str, begin: int, end: int) -> tuple[str, int, int]:
+def _classify_by_context(view: memoryview, kind: str, begin: int, end: int) -> tuple[str, int, int]:
     """``url`` or ``basic-auth`` if it is one (RFC 3986, 3.2.1; RFC 7617), else ``kind``; and the part that shows it.
 
     That part reaches to the end of the data if it has no beginning, so that no other copy has the same.
@@ -92,14 +92,14 @@ def _in_context(view: memoryview, kind: str, begin: int, end: int) -> tuple[str,
     if kind in ("plain", "percent"):
         if begin and view[begin - 1] != _COLON:
             return kind, begin - 1, end
-        before = view[max(0, begin - _AROUND) : begin].tobytes()
+        before = view[max(0, begin - _CONTEXT_BYTES) : begin].tobytes()
         account = max(map(before.rfind, _DELIMITERS)) + 1
         low = begin - len(before) + account
         if before[:account].endswith(b"://"):
             return "url" if view[end : end + 1].tobytes() == b"@" else kind, low - 3, end + 1
         return (kind, low - 1, end) if account else (kind, low, len(view))
     if kind == "base64":
-        before = view[max(0, begin - _AROUND) : begin].tobytes()
+        before = view[max(0, begin - _CONTEXT_BYTES) : begin].tobytes()
         word = before.rstrip(_IN_BASE64)
         if word.lower().endswith(b"basic "):
             kind = "basic-auth"

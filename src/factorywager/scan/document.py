@@ -15,10 +15,10 @@ from ..model import Ref
 
 if TYPE_CHECKING:
     from .finding import Finding
-    from .scan import Report
+    from .scan import ScanReport
 
 
-def document(report: Report) -> dict[str, Any]:
+def build_document(report: ScanReport) -> dict[str, Any]:
     """Everything in a report, which holds no value."""
     found = [finding_document(finding) for finding in report.findings]
     for entry in (entry for finding in found for entry in finding["entries"]):
@@ -27,7 +27,7 @@ def document(report: Report) -> dict[str, Any]:
     return {"found": found, **coverage(report)}
 
 
-def coverage(report: Report) -> dict[str, Any]:
+def coverage(report: ScanReport) -> dict[str, Any]:
     """The document without the findings: everything that was searched, and everything that was left out."""
     return {
         "clean": report.is_clean,
@@ -81,10 +81,10 @@ def describe_entry(entry: Mapping[str, Any]) -> str:
     return f"{entry['variable']} ({name})" if "variable" in entry else name
 
 
-_MOST_REASONS: Final = 4  # of one kind that are named
+_MAX_REASONS: Final = 4  # of one kind that are named
 
 # Reasons in words of this program.  Others quote git or a store, whose words must not look like a result.
-_OWN_WORDS: Final = re.compile(r"[a-z][a-z0-9 ,'-]{0,60}")
+_OWN_REASON: Final = re.compile(r"[a-z][a-z0-9 ,'-]{0,60}")
 
 # Scripts compare these values of `why`, and sealed reports contain them, so they are reworded for display only.
 _REASONS: Final = {
@@ -118,12 +118,12 @@ _PLACES: Final = {
 }
 
 
-def stated(result: str, scanned: Mapping[str, Any]) -> str:
+def append_gaps(result: str, scanned: Mapping[str, Any]) -> str:
     """A result, and everything that it does not cover.
 
     .. versionadded:: 1.4
     """
-    gaps = left_out(scanned)
+    gaps = describe_gaps(scanned)
     return f"{result}; skipped: {', '.join(gaps)}" if gaps else result
 
 
@@ -137,25 +137,27 @@ def describe_places(searched: Mapping[str, int]) -> str:
     return ", ".join(f"{number:,} {one if number == 1 else more}" for number, one, more in counts) or "nothing"
 
 
-def left_out(scanned: Mapping[str, Any]) -> list[str]:
+def describe_gaps(scanned: Mapping[str, Any]) -> list[str]:
     """The gaps of a search, by their reasons: ``2 secrets (too short)``.
 
     .. versionadded:: 1.4
     """
-    return [*_values(scanned), *_paths(scanned)]
+    return [*_describe_value_gaps(scanned), *_describe_path_gaps(scanned)]
 
 
-def _values(scanned: Mapping[str, Any]) -> Iterator[str]:
+def _describe_value_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
     """The gaps among values; the reports of earlier versions lack some members."""
     entries = scanned["left_out"]
-    yield from _counted("secret", "secrets", [each for each in entries if not each.get("replaced")])
-    yield from _counted("previous version", "previous versions", [each for each in entries if each.get("replaced")])
+    yield from _count_by_reason("secret", "secrets", [each for each in entries if not each.get("replaced")])
+    yield from _count_by_reason(
+        "previous version", "previous versions", [each for each in entries if each.get("replaced")]
+    )
     if earlier := scanned.get("earlier"):
         yield f"previous versions of {earlier:,} {'secret' if earlier == 1 else 'secrets'}"
 
 
-def _paths(scanned: Mapping[str, Any]) -> Iterator[str]:
-    yield from _counted("path", "paths", scanned["passed_over"])
+def _describe_path_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
+    yield from _count_by_reason("path", "paths", scanned["passed_over"])
     excluded = scanned.get("excluded", ())
     files, folders = (sum(each[kind] for each in excluded) for kind in ("files", "directories"))
     counts = ((files, "file", "files"), (folders, "directory", "directories"))
@@ -166,10 +168,10 @@ def _paths(scanned: Mapping[str, Any]) -> Iterator[str]:
         yield "everything older than --since"
 
 
-def _counted(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def _count_by_reason(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     reasons = Counter(_reason(each["why"]) for each in things)
-    others = sum(number for _, number in reasons.most_common()[_MOST_REASONS:])
-    for reason, number in reasons.most_common(_MOST_REASONS):
+    others = sum(number for _, number in reasons.most_common()[_MAX_REASONS:])
+    for reason, number in reasons.most_common(_MAX_REASONS):
         yield f"{number:,} {one if number == 1 else more} ({reason})"
     if others:
         yield f"{others:,} more {one if others == 1 else more}"
@@ -177,7 +179,7 @@ def _counted(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterat
 
 def _reason(why: str) -> str:
     first = why.partition(":")[0]
-    return describe_reason(first) if _OWN_WORDS.fullmatch(first) else "other reasons"
+    return describe_reason(first) if _OWN_REASON.fullmatch(first) else "other reasons"
 
 
 def describe_reason(why: str) -> str:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import IO, Any, Final
 
-from .unpacking import Ahead
+from .unpacking import LookaheadReader
 
 # A piece of data (pg_backup_custom.c): a sign, which is 0, and its size; and the first bytes of zlib, zst or lz4.
 _PIECE: Final = re.compile(rb"\0(..[\0-\x7f]\0)(?=x[\x01\x5e\x9c\xda]|\x28\xb5\x2f\xfd|\x04\x22\x4d\x18)", re.DOTALL)
@@ -18,16 +18,16 @@ _WIDTH: Final = 5  # bytes of a sign and a size
 _MARK: Final = b"\xc3"
 _SIZE: Final = rb"([\x00-\x3f]|[\x40-\x7f].|\x80.{4})"
 _STRING: Final = re.compile(_MARK + _SIZE + _SIZE, re.DOTALL)
-_LONGEST_HEAD: Final = 11  # bytes of these
-_MOST_IN_VAIN: Final = 1 << 28  # bytes of what only begins like a string
-_KEPT: Final = 1 << 16  # bytes that were looked at, and are dropped together
-_LARGEST: Final = 16 << 20  # bytes of a string; most have a few KB
+_MAX_HEADER_SIZE: Final = 11  # bytes of these
+_MAX_WASTED_BYTES: Final = 1 << 28  # bytes of what only begins like a string
+_DISCARD_AFTER: Final = 1 << 16  # bytes that were looked at, and are dropped together
+_MAX_STRING_SIZE: Final = 16 << 20  # bytes of a string; most have a few KB
 
 
-class Pieces(io.RawIOBase):
+class PgDumpChunks(io.RawIOBase):
     """Reads a table's data or a large object, which the dump stores in length-prefixed chunks."""
 
-    def __init__(self, ahead: Ahead) -> None:
+    def __init__(self, ahead: LookaheadReader) -> None:
         self._ahead = ahead
         self._left = 0
         self._ended = False
@@ -44,48 +44,48 @@ class Pieces(io.RawIOBase):
         return len(data)
 
 
-def of_postgresql(raw: IO[bytes]) -> Iterator[tuple[str, Pieces]]:
+def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]]:
     """The packed data in what `pg_dump --format=custom` writes."""
-    ahead = Ahead(raw)
+    ahead = LookaheadReader(raw)
     number = 0
     while True:
         found = _PIECE.search(ahead.rest)
         if found is not None:
             number += 1
             ahead.rest = ahead.rest[found.start() :]
-            yield f"data {number}", Pieces(ahead)
+            yield f"data {number}", PgDumpChunks(ahead)
             continue
         ahead.rest = ahead.rest[-_WIDTH - 4 :]
         if not ahead.more():
             return
 
 
-def of_redis(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
+def iter_redis_strings(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
     """The packed strings in a dump of Redis.
 
     Raises:
         ValueError: too much only begins like one.
     """
-    ahead = Ahead(raw)
+    ahead = LookaheadReader(raw)
     number = at = in_vain = 0
     while True:
         at = ahead.rest.find(_MARK, at)
-        if at < 0 or at > _KEPT:
+        if at < 0 or at > _DISCARD_AFTER:
             ahead.rest = ahead.rest[at:] if at > 0 else b""
             at = 0
             if not ahead.rest and not ahead.more():
                 return
             continue
-        ahead.has(at + _LONGEST_HEAD)
+        ahead.has(at + _MAX_HEADER_SIZE)
         found = _STRING.match(ahead.rest, at)
         at += 1
-        if found is None or not 0 < (packed := _size(found[1])) < (size := _size(found[2])) <= _LARGEST:
+        if found is None or not 0 < (packed := _size(found[1])) < (size := _size(found[2])) <= _MAX_STRING_SIZE:
             continue
         end = found.end() + packed
         if not ahead.has(end):
             continue
         with memoryview(ahead.rest)[found.end() : end] as data:
-            text = unpacked(data, size)
+            text = decompress_lzf(data, size)
         if len(text) == size:
             number += 1
             ahead.rest = ahead.rest[end:]
@@ -93,7 +93,7 @@ def of_redis(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
             yield f"string {number}", io.BytesIO(text)
         else:
             in_vain += len(text)
-            if in_vain > _MOST_IN_VAIN:
+            if in_vain > _MAX_WASTED_BYTES:
                 raise ValueError
 
 
@@ -101,7 +101,7 @@ def _size(written: bytes) -> int:
     return int.from_bytes(written[1:] if written[0] == 0x80 else bytes((written[0] & 0x3F,)) + written[1:], "big")
 
 
-def unpacked(data: memoryview, size: int) -> bytearray:
+def decompress_lzf(data: memoryview, size: int) -> bytearray:
     """What LZF has packed (lzf_d.c); only a part of it, or more, if this is something else."""
     out = bytearray()
     at = 0

@@ -11,9 +11,9 @@ import os
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from ..ledger.fingerprints import SHOWN
+from ..ledger.fingerprints import SHOWN_DIGITS
 from .finding import ScanTarget
-from .identity import Identities
+from .identity import CanonicalPaths
 
 if TYPE_CHECKING:
     from ..ledger.fingerprints import Fingerprints
@@ -24,7 +24,7 @@ _ANY: Final = ""  # in place of the kind of an unknown secret: version 1.3 knew 
 _FORMER_KINDS: Final = {"json": ("json", "shell"), "percent": ("percent", "url")}
 
 
-class EarlierFindings:
+class LegacyFindings:
     """The findings that the file lists under ``found``.
 
     Raises:
@@ -34,7 +34,7 @@ class EarlierFindings:
     def __init__(self, found: Iterable[Mapping[str, Any]]) -> None:
         self._made: list[tuple[str, tuple[str, str, str]]] = []  # each identity, and the parts that it is made of
         self._accepted: set[tuple[str, str, str]] = set()
-        identities = Identities()
+        identities = CanonicalPaths()
         for each in found:
             place, path, blob = each["place"], each["path"], each["object"]
             fingerprint, kind = each["fingerprint"], each["kind"]
@@ -43,27 +43,27 @@ class EarlierFindings:
             where = blob if in_git else identities.of(ScanTarget(place, path))
             self._accepted.add((fingerprint, kind if each["entries"] else _ANY, where))
 
-    def are_of(self, fingerprints: Fingerprints) -> bool:
+    def match_key(self, fingerprints: Fingerprints) -> bool:
         """Whether this key made them."""
-        keyed = _keyed(fingerprints)
+        keyed = _make_hmac(fingerprints)
         return all(
             _fingerprint(keyed, fingerprint.encode(), kind.encode(), os.fsencode(path)) == identity
             for identity, (fingerprint, kind, path) in self._made
         )
 
-    def have(self, fingerprints: Fingerprints, value: memoryview, kind: str | None, where: str) -> bool:
+    def contains(self, fingerprints: Fingerprints, value: memoryview, kind: str | None, where: str) -> bool:
         """Whether a finding is among them.
 
         Args:
             kind: ``None`` for an unknown secret.
-            where: the place, as `Identities` names it, or the object in git.
+            where: the place, as `CanonicalPaths` names it, or the object in git.
         """
         kinds = (_ANY,) if kind is None else _FORMER_KINDS.get(kind, (kind,))
-        fingerprint = _fingerprint(_keyed(fingerprints), value)
+        fingerprint = _fingerprint(_make_hmac(fingerprints), value)
         return any((fingerprint, each, where) in self._accepted for each in kinds)
 
 
-def _keyed(fingerprints: Fingerprints) -> hmac.HMAC:
+def _make_hmac(fingerprints: Fingerprints) -> hmac.HMAC:
     with fingerprints.key().lease() as view:
         key = bytearray(view)
     try:
@@ -78,4 +78,4 @@ def _fingerprint(keyed: hmac.HMAC, *parts: bytes | memoryview) -> str:
     for part in parts:
         made.update(len(part).to_bytes(8))
         made.update(part)
-    return made.hexdigest()[:SHOWN]
+    return made.hexdigest()[:SHOWN_DIGITS]

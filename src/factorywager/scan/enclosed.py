@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from string import ascii_lowercase, ascii_uppercase
 from typing import IO, Final
 
-from .unpacking import Ahead, Piecewise
+from .unpacking import ChunkedDecoder, LookaheadReader
 
 # The first characters of gz, zip, PDF, xz, bzip2 and zst.  Kubernetes encodes once more what is encoded already.
 _IN_BASE64: Final = (b"H4sI", b"SDRzS", b"UEsDB", b"JVBERi", b"/Td6WFoA", b"QlpoO", b"KLUv/")
@@ -21,12 +21,14 @@ _IN_DIGITS: Final = (b"1f8b08", b"1F8B08", b"504b0304", b"504B0304")  # gz and z
 _IN_LINES: Final = (b"0000: ", b"00000000  ")  # curl, xxd and tcpdump; hexdump
 _IN_PATCH: Final = (b"GIT binary patch",)
 
-_WAYS: Final = (_IN_DIGITS, _IN_LINES, _IN_PATCH, _IN_BASE64)
-BEGINNINGS: Final = tuple(text for way in _WAYS for text in way)
-BEGINS: Final = re.compile(rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(way) for way in _WAYS))
+_MARKER_GROUPS: Final = (_IN_DIGITS, _IN_LINES, _IN_PATCH, _IN_BASE64)
+EMBEDDED_MARKERS: Final = tuple(text for way in _MARKER_GROUPS for text in way)
+EMBEDDED_START: Final = re.compile(
+    rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(way) for way in _MARKER_GROUPS)
+)
 
-_KEPT: Final = 64  # bytes of a line whose rest is not there yet
-_BETWEEN: Final = re.compile(rb"\s+|\\+[nr]")  # lines, also those of a string
+_OVERLAP: Final = 64  # bytes of a line whose rest is not there yet
+_LINE_BREAKS: Final = re.compile(rb"\s+|\\+[nr]")  # lines, also those of a string
 _ENDS_BASE64: Final = re.compile(rb"[^A-Za-z0-9+/_=-]")
 _ENDS_DIGITS: Final = re.compile(rb"[^0-9A-Fa-f]")
 _LINE: Final = re.compile(rb"(?:0[xX])?[0-9A-Fa-f]{4,16}(?::| ) ?((?: {0,2}[0-9A-Fa-f]{2}){1,16})")
@@ -40,14 +42,14 @@ _HUNK: Final = re.compile(rb"\s+(literal|delta) \d+\r?\n")
 _HUNK_LINE: Final = re.compile(rb"([A-Za-z])((?:[!#-&(-+0-9;-Z^-~-]{5}){1,13})(?:\r?\n|\Z)")
 
 
-class Decoded(Piecewise):
+class EncodedTextStream(ChunkedDecoder):
     """Decodes base64 or hex text from the current position; the text that follows it is left unread.
 
     Args:
         in_digits: whether it is written in hexadecimal digits, not in base64.
     """
 
-    def __init__(self, ahead: Ahead, *, in_digits: bool) -> None:
+    def __init__(self, ahead: LookaheadReader, *, in_digits: bool) -> None:
         super().__init__(ahead)
         self._in_digits = in_digits
         self._ended = False
@@ -65,7 +67,7 @@ class Decoded(Piecewise):
         text = self._ahead.rest
         cut = 0 if is_last else len(text) - len(text.rstrip(b"\\"))  # the beginning of a line's end
         text, kept = text[: len(text) - cut], text[len(text) - cut :]
-        text = _BETWEEN.sub(b"", text)
+        text = _LINE_BREAKS.sub(b"", text)
         end = (_ENDS_DIGITS if self._in_digits else _ENDS_BASE64).search(text)
         self._ended = is_last or end is not None
         self._ahead.rest = kept if end is None else text[end.start() :] + kept
@@ -83,14 +85,14 @@ class Decoded(Piecewise):
         return b"".join(b64decode(part[: len(part) - (len(part) % 4 == 1)] + b"==") for part in (*whole, last[:size]))
 
 
-class Dumped(Piecewise):
+class HexDumpStream(ChunkedDecoder):
     """Decodes the lines of a hex dump from the current position.
 
     Args:
         column: where the offset stands in each line.
     """
 
-    def __init__(self, ahead: Ahead, column: int) -> None:
+    def __init__(self, ahead: LookaheadReader, column: int) -> None:
         super().__init__(ahead)
         self._column = column
 
@@ -107,7 +109,7 @@ class Dumped(Piecewise):
                 return bytes.fromhex(found[1].decode())
 
 
-class Hunk(Piecewise):
+class PatchHunk(ChunkedDecoder):
     """The zlib stream in the lines of a binary patch from here on."""
 
     def _piece(self) -> bytes:
@@ -124,28 +126,28 @@ class Hunk(Piecewise):
         return b"".join(lines)
 
 
-class Delta(Hunk):
+class DeltaHunk(PatchHunk):
     """A binary patch hunk that holds a delta against another file."""
 
 
-def _hunks(ahead: Ahead) -> Iterator[tuple[str, Hunk]]:
+def _hunks(ahead: LookaheadReader) -> Iterator[tuple[str, PatchHunk]]:
     while True:
         ahead.has(_LONGEST_LINE)
         found = _HUNK.match(ahead.rest)
         if found is None:
             return
         ahead.rest = ahead.rest[found.end() :]
-        yield ("delta", Delta(ahead)) if found[1] == b"delta" else ("patch", Hunk(ahead))
+        yield ("delta", DeltaHunk(ahead)) if found[1] == b"delta" else ("patch", PatchHunk(ahead))
 
 
-def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
+def iter_embedded_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
     """The data within a text."""
-    ahead = Ahead(raw)
+    ahead = LookaheadReader(raw)
     number = 0
     while True:
-        found = BEGINS.search(ahead.rest)
+        found = EMBEDDED_START.search(ahead.rest)
         if found is None:
-            ahead.rest = ahead.rest[-_KEPT:]
+            ahead.rest = ahead.rest[-_OVERLAP:]
             if not ahead.more():
                 return
             continue
@@ -156,7 +158,7 @@ def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
                 number += 1
                 yield f"{kind} {number}", hunk
             continue
-        stream: Piecewise
+        stream: ChunkedDecoder
         if found["line"] is not None:
             ahead.has(at + _LONGEST_LINE)
             zeros = ahead.rest[max(0, at - _LONGEST_OFFSET) : at]
@@ -166,10 +168,10 @@ def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
                 continue
             begin = ahead.rest.rfind(b"\n", 0, at) + 1
             ahead.rest = ahead.rest[begin:]
-            kind, stream = "dump", Dumped(ahead, at - begin)
+            kind, stream = "dump", HexDumpStream(ahead, at - begin)
         else:
             ahead.rest = ahead.rest[at:]
             kind = "hex" if found["digits"] is not None else "base64"
-            stream = Decoded(ahead, in_digits=kind == "hex")
+            stream = EncodedTextStream(ahead, in_digits=kind == "hex")
         number += 1
         yield f"{kind} {number}", stream

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..flow.pieces import Steps
-from ..transports.files.descriptor import reason
-from ..transports.files.reading import read_found
+from ..transports.files.descriptor import describe_skip_reason
+from ..transports.files.reading import read_regular_file
 from . import gitignore
 
 if TYPE_CHECKING:
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
     from .finding import Findings
 
 
-OURS: Final = ".fwignore"
-GITS: Final = ".gitignore"
+FWIGNORE: Final = ".fwignore"
+GITIGNORE: Final = ".gitignore"
 
 # A path is held against every rule of the directories above it.  The longest of github.com/github/gitignore has some
 # 400 rules in 7 KB.
-LONGEST: Final = 1 << 16  # bytes of a rules file
-_MOST: Final = 2000  # rules of a directory and those above it
+MAX_IGNORE_FILE_SIZE: Final = 1 << 16  # bytes of a rules file
+_MAX_RULES: Final = 2000  # rules of a directory and those above it
 
-TOO_LONG: Final = f"ignore file not applied: larger than {LONGEST:,} bytes"
+TOO_LONG: Final = f"ignore file not applied: larger than {MAX_IGNORE_FILE_SIZE:,} bytes"
 
 
 class ScanRules:
@@ -51,58 +51,58 @@ class ScanRules:
         self._found: dict[str, list[tuple[str, gitignore.IgnoreRules]]] = {}
         self._root = ""
 
-    def starts(self, root: str) -> None:
+    def set_root(self, root: str) -> None:
         """Begin the walk of another path."""
-        self._root = _slashed(root).rstrip("/")
+        self._root = _to_posix(root).rstrip("/")
 
-    def enters(self, directory: str, names: set[str]) -> None:
+    def enter_directory(self, directory: str, names: set[str]) -> None:
         """Read the rules files of a directory that holds files of these names."""
         for name in self._files:
             if name not in names:
                 continue
             path = str(Path(directory, name)) if directory != "." else f"./{name}"
             try:
-                text = read_found(path, LONGEST + 1)
+                text = read_regular_file(path, MAX_IGNORE_FILE_SIZE + 1)
             except OSError as error:
-                self._findings.skip(path, f"ignore file not applied: {reason(error)}")
+                self._findings.skip(path, f"ignore file not applied: {describe_skip_reason(error)}")
                 continue
-            self.follow(directory, path, text)
+            self.add_rules(directory, path, text)
 
-    def follow(self, directory: str, path: str, text: bytes) -> None:
+    def add_rules(self, directory: str, path: str, text: bytes) -> None:
         """Take in a rules file, unless it is too long; ``path`` is what a report calls it."""
-        if len(text) > LONGEST:
+        if len(text) > MAX_IGNORE_FILE_SIZE:
             self._findings.skip(path, TOO_LONG)
             return
         rules = gitignore.IgnoreRules(text)
-        directory = _slashed(directory).rstrip("/")
+        directory = _to_posix(directory).rstrip("/")
         above = sum(len(each.rules) for _, each in self._above(directory))
-        if above + len(rules.rules) > _MOST:
+        if above + len(rules.rules) > _MAX_RULES:
             self._findings.skip(
-                path, f"ignore file not applied: more than {_MOST:,} rules, including those of parent directories"
+                path, f"ignore file not applied: more than {_MAX_RULES:,} rules, including those of parent directories"
             )
             return
         self._found.setdefault(directory, []).append((path, rules))
 
-    def by(self, path: str) -> str | None:
+    def find_excluder(self, path: str) -> str | None:
         """The rules file or option that leaves out this file, or a directory above it, once all rules are read."""
         ends = [at for at, character in enumerate(path) if character == "/"][1:]
-        above = (self._by(path[:end], True) for end in ends)
-        return next((by for by in above if by is not None), None) or self._by(path, False)
+        above = (self._find_direct_excluder(path[:end], True) for end in ends)
+        return next((by for by in above if by is not None), None) or self._find_direct_excluder(path, False)
 
-    def leave_out(self, path: str, is_directory: bool) -> bool:
+    def check_excluded(self, path: str, is_directory: bool) -> bool:
         """Whether a rule leaves this path out, which is noted."""
-        by = self._by(path, is_directory)
+        by = self._find_direct_excluder(path, is_directory)
         if by is None:
             return False
-        self._findings.leave_out(by, is_directory)
+        self._findings.record_excluded(by, is_directory)
         return True
 
-    def _by(self, path: str, is_directory: bool) -> str | None:
+    def _find_direct_excluder(self, path: str, is_directory: bool) -> str | None:
         """The rules file or option that leaves out this path."""
-        path = _slashed(path)
+        path = _to_posix(path)
         if self._patterns is not None:
             below = path[len(self._root) + 1 :] if path.startswith(f"{self._root}/") else path
-            rule = self._patterns.deciding(os.fsencode(below).split(b"/"), is_directory)
+            rule = self._patterns.find_last_match(os.fsencode(below).split(b"/"), is_directory)
             if rule is not None and not rule.negated:
                 return f"--exclude {os.fsdecode(rule.text)}"
         if not self._found:
@@ -113,7 +113,7 @@ class ScanRules:
         while slash:
             depth -= 1
             for file, rules in self._found.get(directory, ()):
-                rule = rules.deciding(parts[depth:], is_directory)
+                rule = rules.find_last_match(parts[depth:], is_directory)
                 if rule is not None:
                     return None if rule.negated else file
             directory, slash, _ = directory.rpartition("/")
@@ -131,14 +131,14 @@ class ScanRules:
         return above
 
 
-def _slashed(path: str) -> str:
+def _to_posix(path: str) -> str:
     """The path with slashes, as rules have it on every system."""
     return path if os.sep == "/" else path.replace(os.sep, "/")
 
 
 INDEX: Final = ""  # in place of a commit: what is staged
 
-_DESCRIBED: Final = ("cat-file", "--batch-check=%(objectname) %(objecttype) %(objectsize)")
+_BATCH_CHECK: Final = ("cat-file", "--batch-check=%(objectname) %(objecttype) %(objectsize)")
 
 
 class CommittedRules:
@@ -170,21 +170,21 @@ class CommittedRules:
         self._rules = {commit: ScanRules(exclude, (), findings) for commit in dict.fromkeys(commits)}
         self._known: set[str] = set()  # directories whose rules were read, each with a slash behind it
         for rules in self._rules.values():
-            rules.starts(".")
+            rules.set_root(".")
 
-    def leave_out(self, paths: Sequence[str]) -> Steps[bool]:
+    def check_excluded(self, paths: Sequence[str]) -> Steps[bool]:
         """Whether every one of a file's paths, from the top of the work tree on, is left out, which is noted."""
-        by = yield from self.by(paths)
+        by = yield from self.find_excluders(paths)
         if len(by) < len(paths):
             return False
-        self._findings.leave_out(by[paths[0]], is_directory=False)
+        self._findings.record_excluded(by[paths[0]], is_directory=False)
         return True
 
-    def by(self, paths: Sequence[str]) -> Steps[dict[str, str]]:
+    def find_excluders(self, paths: Sequence[str]) -> Steps[dict[str, str]]:
         """Those of these files that are left out, each with the rules file or option."""
         if self._fwignore:
             yield from self._read(paths)
-        found = {path: [rules.by(f"./{path}") for rules in self._rules.values()] for path in paths}
+        found = {path: [rules.find_excluder(f"./{path}") for rules in self._rules.values()] for path in paths}
         return {path: by[0] for path, by in found.items() if by and by[0] is not None and None not in by}
 
     def _read(self, paths: Iterable[str]) -> Steps[None]:
@@ -195,14 +195,14 @@ class CommittedRules:
         wanted = [(commit, directory) for commit in self._rules for directory in directories]
         if not wanted:
             return
-        names = "".join(f"{commit}:{directory}{OURS}\n" for commit, directory in wanted)
-        described = yield from self._output(*_DESCRIBED, given=names.encode("utf-8", "surrogateescape"))
+        names = "".join(f"{commit}:{directory}{FWIGNORE}\n" for commit, directory in wanted)
+        described = yield from self._output(*_BATCH_CHECK, given=names.encode("utf-8", "surrogateescape"))
         for (commit, directory), line in zip(wanted, described.split(b"\n"), strict=False):
             name, kind, size = line.split(b" ")[-3:] if line.count(b" ") >= 2 else (b"", b"", b"")
             if kind != b"blob" or not size.isdigit():
                 continue  # there is none
-            if int(size) > LONGEST:
-                self._findings.skip(f"{directory}{OURS}", TOO_LONG)
+            if int(size) > MAX_IGNORE_FILE_SIZE:
+                self._findings.skip(f"{directory}{FWIGNORE}", TOO_LONG)
                 continue
             text = yield from self._output("cat-file", "blob", name.decode())
-            self._rules[commit].follow(f"./{directory}", f"{directory}{OURS}", text)
+            self._rules[commit].add_rules(f"./{directory}", f"{directory}{FWIGNORE}", text)

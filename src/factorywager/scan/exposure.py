@@ -11,7 +11,7 @@ from typing import Final
 from ..errors import PlatformError
 from ..flow.pieces import Steps
 from .finding import Finding
-from .program_output import output_of
+from .program_output import read_git_output
 
 _ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log", "trash"})
 
@@ -24,9 +24,9 @@ class Exposure(StrEnum):
     OWN = "own"  # its owner, and at most a group
 
 
-def exposed(found: Sequence[Finding]) -> list[Finding]:
+def add_exposure(found: Sequence[Finding]) -> list[Finding]:
     """Findings with their exposure, unless it is known already, or cannot be known."""
-    modes = _Modes()
+    modes = _PermissionCache()
 
     def of(finding: Finding) -> str | None:
         place, path, _ = finding.target
@@ -37,7 +37,7 @@ def exposed(found: Sequence[Finding]) -> list[Finding]:
     return [finding._replace(exposure=of(finding)) for finding in found]
 
 
-def in_history(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]:
+def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]:
     """Findings in a repository's objects with their exposure: whether a remote has one of their commits.
 
     Args:
@@ -46,17 +46,19 @@ def in_history(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]
     commits = {commit for finding in found for commit in finding.commits}
     unpushed = commits
     try:
-        if commits and (yield from output_of("for-each-ref", "--count=1", "refs/remotes", repository=directory)):
+        if commits and (yield from read_git_output("for-each-ref", "--count=1", "refs/remotes", repository=directory)):
             given = "".join(f"{commit}\n" for commit in sorted(commits)).encode()
-            left = yield from output_of("rev-list", "--stdin", "--not", "--remotes", repository=directory, given=given)
+            left = yield from read_git_output(
+                "rev-list", "--stdin", "--not", "--remotes", repository=directory, given=given
+            )
             unpushed = commits.intersection(left.decode().split())
     except PlatformError:
         return list(found)
-    here = _Modes().of(directory)
+    here = _PermissionCache().of(directory)
     return [each._replace(exposure=here if unpushed.issuperset(each.commits) else Exposure.PUSHED) for each in found]
 
 
-class _Modes:
+class _PermissionCache:
     """Decides whether every user can read a file, by its mode and those of the folders above it.  Remembers folders."""
 
     def __init__(self) -> None:

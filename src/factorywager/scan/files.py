@@ -14,16 +14,25 @@ from typing import Final, NamedTuple
 
 from ..flow import Deadline
 from ..flow.pieces import Steps
-from ..transports.files.descriptor import IN_CLOUD, ends_at, is_in_cloud, is_link, read_at, read_into, read_now, reason
-from ..transports.files.reading import STDIN, open_found
-from ..transports.repositories import REPOSITORY, repository_of
-from .archives import Archives
+from ..transports.files.descriptor import (
+    IN_CLOUD,
+    describe_skip_reason,
+    ends_at,
+    is_in_cloud,
+    is_link,
+    read_at,
+    read_into,
+    read_now,
+)
+from ..transports.files.reading import STDIN, open_no_follow
+from ..transports.repositories import REPOSITORY_ENTRIES, resolve_git_file
+from .archives import ArchiveSearch
 from .exclusions import ScanRules
 from .finding import Findings, ScanTarget
 from .locator import FileLocator
-from .names import Names
+from .names import FileNameLocator
 from .scanner import Scanner
-from .unpacking import LARGEST_END, kind_of, may_end_as_zip
+from .unpacking import MAX_ZIP_TRAILER, detect_archive, may_end_as_zip
 
 # The kernel makes these up as they are read; `--places process` searches the parts that can hold secrets.
 _VIRTUAL: Final = ("/proc", "/sys", "/dev")
@@ -32,14 +41,14 @@ _VIRTUAL_KINDS: Final = {
     *("configfs", "mqueue", "hugetlbfs", "efivarfs", "fusectl", "binfmt_misc", "rpc_pipefs", "nsfs", "autofs"),
 }
 
-_PATIENCE: Final = 300.0  # seconds without a byte on standard input: its program may compute for long
-_WAIT: Final = 0.1  # seconds that a canceled scan may have to wait for it
-_LOOK: Final = 512  # bytes in which an archive is recognized
+_STDIN_TIMEOUT: Final = 300.0  # seconds without a byte on standard input: its program may compute for long
+_POLL_INTERVAL: Final = 0.1  # seconds that a canceled scan may have to wait for it
+_SNIFF_BYTES: Final = 512  # bytes in which an archive is recognized
 
-_PACKED: Final = "cannot unpack an archive from a pipe: pass its path, or redirect it with <"
+_PIPED_ARCHIVE: Final = "cannot unpack an archive from a pipe: pass its path, or redirect it with <"
 
 
-class Limits(NamedTuple):
+class FileLimits(NamedTuple):
     """The limits for the files to search.
 
     Attributes:
@@ -68,13 +77,18 @@ class FileSearch:
     """
 
     def __init__(
-        self, scanner: Scanner, findings: Findings, limits: Limits, rules: ScanRules, archives: Archives | None = None
+        self,
+        scanner: Scanner,
+        findings: Findings,
+        limits: FileLimits,
+        rules: ScanRules,
+        archives: ArchiveSearch | None = None,
     ) -> None:
         self.repositories: list[str] = []
         self._scanner = scanner
         self._findings = findings
         self._limits = limits
-        self._is_limited = limits != Limits()
+        self._is_limited = limits != FileLimits()
         self._since = limits.option
         self._rules = rules
         self._archives = archives
@@ -105,7 +119,7 @@ class FileSearch:
             try:
                 found = Path(path).stat()
             except (OSError, ValueError) as error:  # a NUL in a path is a ValueError
-                self._skip(path, _why_absent(path, error))
+                self._skip(path, _explain_missing(path, error))
                 continue
             if found.st_dev in self._virtual:
                 self._skip(path, "a virtual file system")
@@ -121,11 +135,11 @@ class FileSearch:
                     self._roots |= {shown} if asked else set()
                     yield from self._file(shown, place) or ()
         for directory in directories:
-            self._rules.starts(directory)
+            self._rules.set_root(directory)
             yield from self._walk(directory, place)
         while self._linked:
             repository = self._linked.pop()
-            self._rules.starts(repository)
+            self._rules.set_root(repository)
             yield from self._walk(repository, place)
 
     def _skip(self, path: str, why: str) -> None:
@@ -142,7 +156,7 @@ class FileSearch:
         return (found.st_dev, found.st_ino) in self._seen
 
     def _walk(self, top: str, place: str) -> Steps[None]:
-        leave_out = self._rules.leave_out
+        leave_out = self._rules.check_excluded
         waiting = [top]
         while waiting:
             directory = waiting.pop()
@@ -170,13 +184,13 @@ class FileSearch:
                             self._follow(path)
                         yield
                 except OSError as error:
-                    self._findings.skip(path, reason(error))
+                    self._findings.skip(path, describe_skip_reason(error))
             waiting.extend(reversed(below))
-            there = Names(names, place, f"{directory}{os.sep}")
+            there = FileNameLocator(names, place, f"{directory}{os.sep}")
             yield from self._scanner.stream(there, io.BytesIO(there.text).readinto)
 
     def _follow(self, path: str) -> None:
-        repository = repository_of(path)
+        repository = resolve_git_file(path)
         if repository is None:
             self._findings.skip(path, "does not lead to a repository")
         else:
@@ -195,13 +209,13 @@ class FileSearch:
             with os.scandir(directory) as listing:
                 entries = sorted(listing, key=_name)
         except OSError as error:
-            self._skip(directory, reason(error))
+            self._skip(directory, describe_skip_reason(error))
             return
         names = {entry.name for entry in entries}
-        self._rules.enters(directory, names)
+        self._rules.enter_directory(directory, names)
         if "store" in names and os.path.basename(directory) == ".hg":
             self._findings.skip(directory, "unsupported history format (Mercurial)")
-        if names >= REPOSITORY:
+        if names >= REPOSITORY_ENTRIES:
             self.repositories.append(directory)
             entries = [entry for entry in entries if entry.name != "objects"]
         yield from entries
@@ -211,7 +225,7 @@ class FileSearch:
         window = self._scanner.window
         rest = None
         try:
-            descriptor = open_found(path)
+            descriptor = open_no_follow(path)
             try:
                 if self._is_limited and not self._is_within_limits(path, descriptor):
                     return None
@@ -220,11 +234,11 @@ class FileSearch:
                 kind = None
                 if self._archives is not None:
                     full = size == len(window.buffer)
-                    kind = kind_of(window.buffer, size, _end_of(descriptor, window.buffer) if full else b"")
+                    kind = detect_archive(window.buffer, size, _read_tail(descriptor, window.buffer) if full else b"")
                 if kind is None and size < len(window.buffer) and ends_at(descriptor, size):
                     self._scanner.search(ScanTarget(place, path), size)
-                    if self._scanner.enclosing and self._archives is not None:
-                        steps = self._archives.search_within(ScanTarget(place, path), descriptor)
+                    if self._scanner.with_embedded_data and self._archives is not None:
+                        steps = self._archives.search_embedded(ScanTarget(place, path), descriptor)
                         rest = self._closing(path, descriptor, steps)
                 else:
                     rest = self._closing(path, descriptor, self._rest(ScanTarget(place, path), descriptor, size, kind))
@@ -232,7 +246,7 @@ class FileSearch:
                 if rest is None:
                     os.close(descriptor)
         except OSError as error:
-            self._skip(path, reason(error))
+            self._skip(path, describe_skip_reason(error))
         return rest
 
     def _standard_input(self, place: str) -> Steps[None]:
@@ -241,11 +255,11 @@ class FileSearch:
         try:
             descriptor = os.dup(0)
         except OSError as error:
-            self._skip(STDIN, reason(error))
+            self._skip(STDIN, describe_skip_reason(error))
             return
         if stat.S_ISREG(os.fstat(descriptor).st_mode):
             size = read_now(descriptor, self._scanner.window.buffer)
-            kind = None if self._archives is None else kind_of(self._scanner.window.buffer, size)
+            kind = None if self._archives is None else detect_archive(self._scanner.window.buffer, size)
             self._findings.searched[place] += 1
             yield from self._closing(STDIN, descriptor, self._rest(target, descriptor, size, kind))
         else:
@@ -253,36 +267,38 @@ class FileSearch:
 
     def _pipe(self, target: ScanTarget, descriptor: int) -> Steps[None]:
         buffer = self._scanner.window.buffer
-        wait = _PATIENCE if os.name == "nt" else _WAIT  # on Windows a read that is given up may lose what comes later
-        silence = Deadline(_PATIENCE)
+        wait = (
+            _STDIN_TIMEOUT if os.name == "nt" else _POLL_INTERVAL
+        )  # on Windows a read that is given up may lose what comes later
+        silence = Deadline(_STDIN_TIMEOUT)
 
         def read(into: memoryview) -> int | None:
             nonlocal silence
             count = read_into(descriptor, into, Deadline(wait))
             if count is not None:
-                silence = Deadline(_PATIENCE)
+                silence = Deadline(_STDIN_TIMEOUT)
             elif silence.passed:
-                raise OSError(None, f"no input for {_PATIENCE:g} s", STDIN)
+                raise OSError(None, f"no input for {_STDIN_TIMEOUT:g} s", STDIN)
             return count
 
         try:
             size = 0
-            while size < _LOOK:
+            while size < _SNIFF_BYTES:
                 with memoryview(buffer)[size:] as rest:
                     count = read(rest)
                 if count == 0:
                     break
                 size += count or 0
                 yield
-            packed = self._archives is not None and kind_of(buffer, size) is not None
+            packed = self._archives is not None and detect_archive(buffer, size) is not None
             yield from self._scanner.stream(FileLocator(target), read, size)
             self._findings.searched[target.place] += 1
-            if self._scanner.enclosing and self._archives is not None and not packed:
-                yield from self._archives.search_shown(target)
+            if self._scanner.with_embedded_data and self._archives is not None and not packed:
+                yield from self._archives.search_buffered(target)
             if packed:
-                self._skip(STDIN, _PACKED)
+                self._skip(STDIN, _PIPED_ARCHIVE)
         except OSError as error:
-            self._skip(STDIN, reason(error))
+            self._skip(STDIN, describe_skip_reason(error))
         finally:
             os.close(descriptor)
 
@@ -291,14 +307,14 @@ class FileSearch:
             yield from self._archives.search(kind, target, descriptor, size)
             return
         yield from self._scanner.stream(FileLocator(target), lambda rest: read_now(descriptor, rest), size)
-        if self._scanner.enclosing and self._archives is not None:
-            yield from self._archives.search_within(target, descriptor)
+        if self._scanner.with_embedded_data and self._archives is not None:
+            yield from self._archives.search_embedded(target, descriptor)
 
     def _closing(self, path: str, descriptor: int, steps: Steps[None]) -> Steps[None]:
         try:
             yield from steps
         except OSError as error:
-            self._skip(path, reason(error))
+            self._skip(path, describe_skip_reason(error))
         finally:
             os.close(descriptor)
 
@@ -309,18 +325,18 @@ class FileSearch:
             self._findings.skip(path, f"larger than {largest:,} bytes", is_wanted=False)
             return False
         if since is not None and found.st_mtime < since:
-            self._findings.leave_out(self._since, False)
+            self._findings.record_excluded(self._since, False)
             return False
         return True
 
 
-def _why_absent(path: str, error: Exception) -> str:
+def _explain_missing(path: str, error: Exception) -> str:
     """The reason why the search cannot begin at a path: if it does not exist, it may be a link that leads nowhere."""
     if not isinstance(error, OSError):
         return "invalid path"
     if isinstance(error, FileNotFoundError | NotADirectoryError):
         return "broken symbolic link" if Path(path).is_symlink() else "no such file or directory"
-    return reason(error)
+    return describe_skip_reason(error)
 
 
 def list_virtual_devices() -> frozenset[int]:
@@ -342,11 +358,11 @@ def list_virtual_devices() -> frozenset[int]:
     return frozenset(found)
 
 
-def _end_of(descriptor: int, buffer: bytearray) -> bytes:
+def _read_tail(descriptor: int, buffer: bytearray) -> bytes:
     """The end of a program that is larger than the buffer."""
     if not may_end_as_zip(buffer):
         return b""
-    return read_at(descriptor, LARGEST_END, max(0, os.fstat(descriptor).st_size - LARGEST_END))
+    return read_at(descriptor, MAX_ZIP_TRAILER, max(0, os.fstat(descriptor).st_size - MAX_ZIP_TRAILER))
 
 
 def _name(entry: os.DirEntry[str]) -> str:

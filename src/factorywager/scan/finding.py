@@ -1,4 +1,4 @@
-"""`Finding`, `Skipped` and `Findings`: the results of a scan."""
+"""`Finding`, `SkippedPath` and `Findings`: the results of a scan."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ NOT_STORES: Final = {
     "forwarded": "on the machine that forwards it",
 }
 
-MOST_LISTED: Final = 100  # occurrences of one value in one place that are listed one by one
+MAX_LISTED: Final = 100  # occurrences of one value in one place that are listed one by one
 
 
 # The beginnings of reasons for skipping a path that holds nothing itself, or that is searched in a different way.
-_HOLDING_NOTHING: Final = (
+_HARMLESS_SKIPS: Final = (
     "a symbolic link",
     "not a regular file",
     "a virtual file system",
@@ -51,7 +51,7 @@ class ScanTarget(NamedTuple):
     blob: str | None = None
 
 
-class Location(NamedTuple):
+class HitLocation(NamedTuple):
     """A position in a target.
 
     Attributes:
@@ -73,7 +73,7 @@ class Finding(NamedTuple):
         offset: in bytes from the beginning of the target.
         refs: the entries that hold the value; empty for an unknown secret.
         fingerprint: of the value, keyed.
-        id: of value, kind and path, keyed: it stays the same when the line moves.  See `identity.keyless`, too.
+        id: of value, kind and path, keyed: it stays the same when the line moves.  See `identity.make_keyless_id`, too.
         commits: in git, the commits that brought the value in, the oldest first; empty if nothing refers to it.
         more: occurrences in the same place that were not listed.
         revoke: one sentence on revoking a credential of this kind; ``None`` if the kind is not known.
@@ -104,7 +104,7 @@ class Finding(NamedTuple):
         return list(zip(self.refs, self.members or blank, self.sources or blank, strict=True))
 
 
-class Skipped(NamedTuple):
+class SkippedPath(NamedTuple):
     """A path that was not searched, or only in part, and why.
 
     Attributes:
@@ -116,7 +116,7 @@ class Skipped(NamedTuple):
     is_gap: bool = False
 
 
-class Unsearched(NamedTuple):
+class UnsearchedPath(NamedTuple):
     """Something that was asked for and could not be searched at all, and why.
 
     .. versionadded:: 1.4
@@ -126,7 +126,7 @@ class Unsearched(NamedTuple):
     why: str
 
 
-class Excluded(NamedTuple):
+class ExclusionCount(NamedTuple):
     """The number of paths that were left out by choice.
 
     Attributes:
@@ -141,7 +141,7 @@ class Excluded(NamedTuple):
     directories: int
 
 
-def words_of(service: str, name: str) -> str:
+def format_entry_arguments(service: str, name: str) -> str:
     """An entry, as commands take it."""
     from ..model.shell import quote_argument
 
@@ -163,20 +163,20 @@ class Findings:
         searched: the number of targets that were searched, by place.
         bytes: the number of bytes that were searched.
         searching: the current targets, in words.
-        said: see `Report`.
+        masked_inputs: see `ScanReport`.
         is_named: whether the user has named the current targets.
     """
 
     def __init__(self, known: frozenset[str] = frozenset()) -> None:
         self.found: list[Finding] = []
-        self.skipped: list[Skipped] = []
-        self.unsearched: list[Unsearched] = []
+        self.skipped: list[SkippedPath] = []
+        self.unsearched: list[UnsearchedPath] = []
         self.searched: Counter[str] = Counter()
         self.bytes = 0
         self.accepted = 0
         self.accepted_values: list[str] = []
         self.searching = ""
-        self.said: list[str] = []
+        self.masked_inputs: list[str] = []
         self.is_named = True
         self._known = set(known)
         self._times: Counter[str] = Counter()
@@ -191,9 +191,9 @@ class Findings:
         times = self.count(finding.id)
         if not times:
             self.accepted_values.append(finding.fingerprint)
-        if 0 < times <= MOST_LISTED:
+        if 0 < times <= MAX_LISTED:
             self.found.append(finding)
-        return 0 < times < MOST_LISTED
+        return 0 < times < MAX_LISTED
 
     def accept(self, identity: str) -> None:
         """Treat findings of this identity as if the baseline held it.
@@ -220,25 +220,25 @@ class Findings:
         Args:
             is_wanted: whether the user wants it to be searched.
         """
-        is_gap = is_wanted and self.is_named and not why.startswith(_HOLDING_NOTHING)
-        self.skipped.append(Skipped(path, why, is_gap))
+        is_gap = is_wanted and self.is_named and not why.startswith(_HARMLESS_SKIPS)
+        self.skipped.append(SkippedPath(path, why, is_gap))
 
     def limit(self, by: str) -> None:
         """Note that something may leave paths out."""
         self._excluded.setdefault(by, [0, 0])
 
-    def leave_out(self, by: str, is_directory: bool) -> None:
+    def record_excluded(self, by: str, is_directory: bool) -> None:
         """Note that a path is left out by choice."""
         self._excluded.setdefault(by, [0, 0])[is_directory] += 1
 
-    def excluded(self) -> list[Excluded]:
+    def excluded(self) -> list[ExclusionCount]:
         """Everything that was left out by choice, in the order in which it came up."""
-        return [Excluded(by, files, directories) for by, (files, directories) in self._excluded.items()]
+        return [ExclusionCount(by, files, directories) for by, (files, directories) in self._excluded.items()]
 
     def fail(self, path: str, why: str) -> None:
         """Note that something that was asked for cannot be searched."""
         self.skip(path, why)
-        self.unsearched.append(Unsearched(path, why))
+        self.unsearched.append(UnsearchedPath(path, why))
 
     def paths(self) -> set[str]:
         """Every path that a report shows."""
@@ -252,14 +252,14 @@ class Findings:
         self.unsearched = [each._replace(path=shown(each.path)) for each in self.unsearched]
         self._excluded = {shown(by): numbers for by, numbers in self._excluded.items()}
 
-    def listed(self) -> list[Finding]:
+    def list_findings(self) -> list[Finding]:
         """The findings.  The last one of each place has the number of the others."""
-        more = {each: times - MOST_LISTED for each, times in self._times.items() if times > MOST_LISTED}
+        more = {each: times - MAX_LISTED for each, times in self._times.items() if times > MAX_LISTED}
         listed = [finding._replace(more=more.pop(finding.id, 0)) for finding in reversed(self.found)]
         return listed[::-1]
 
 
-def seen_by_others(findings: Iterable[Finding]) -> dict[Ref, str]:
+def find_leaked_entries(findings: Iterable[Finding]) -> dict[Ref, str]:
     """The entries of the store in use whose value others may have seen, each with the place.
 
     The environment of a running program does not count: other users cannot read it (proc(5)).

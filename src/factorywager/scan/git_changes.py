@@ -12,22 +12,22 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import ArgumentValueError, PlatformError
 from ..flow.pieces import Steps
-from .archives import Archives
+from .archives import ArchiveSearch
 from .exclusions import INDEX, CommittedRules
 from .finding import ScanTarget
-from .git_objects import staged
+from .git_objects import parse_staged
 from .locator import FileLocator
-from .names import Names
-from .program_output import output_of
-from .repository import Repository
-from .unpacking import Bounds
+from .names import FileNameLocator
+from .program_output import read_git_output
+from .repository import RepositorySearch
+from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
     from .finding import Findings
     from .scanner import Scanner
 
 # `diff.relative` and `diff.orderFile` are a user's settings; the first would leave out what is in other folders.
-_CHANGED: Final = (
+_DIFF_STAGED: Final = (
     *("diff", "--cached", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-ext-diff", "--no-textconv"),
     *("--no-relative", "-O/dev/null", "--ignore-submodules=none", "--diff-filter=d"),
 )
@@ -35,23 +35,25 @@ _CHANGED: Final = (
 # After this line `git commit --verbose` shows the change, and drops it (git-commit(1), --cleanup).
 _SCISSORS: Final = re.compile(rb"^. -{24} >8 -{24}\r?$", re.MULTILINE)
 
-_NONE: Final = re.compile("0{40,64}")  # in place of an object: the ref does not exist, or is deleted (githooks(5))
+_NULL_OBJECT: Final = re.compile(
+    "0{40,64}"
+)  # in place of an object: the ref does not exist, or is deleted (githooks(5))
 _GLOB: Final = frozenset("*?[")
 
 
-class Staged(NamedTuple):
+class StagedFiles(NamedTuple):
     """The object of each path that the index holds and the last commit does not."""
 
     objects: Mapping[str, str]
 
 
-class Message(NamedTuple):
+class CommitMessage(NamedTuple):
     """A commit's message, as the editor left it."""
 
     text: bytes
 
 
-class Push(NamedTuple):
+class PushedObjects(NamedTuple):
     """Objects that are about to be pushed.
 
     Attributes:
@@ -65,10 +67,10 @@ class Push(NamedTuple):
     there: Sequence[str] = ()
 
 
-Stage = Staged | Message | Push
+GitChanges = StagedFiles | CommitMessage | PushedObjects
 
 
-def staged_now() -> Steps[Staged]:
+def read_staged() -> Steps[StagedFiles]:
     """The staged files of the repository around the current directory.
 
     Raises:
@@ -76,23 +78,23 @@ def staged_now() -> Steps[Staged]:
     """
     yield
     try:
-        return Staged(staged((yield from output_of(*_CHANGED))))
+        return StagedFiles(parse_staged((yield from read_git_output(*_DIFF_STAGED))))
     except PlatformError as error:
         raise ArgumentValueError("cannot read the staged changes", hint=error.message) from None
 
 
-def pushed(remote: str, lines: str) -> Push:
+def parse_pre_push(remote: str, lines: str) -> PushedObjects:
     """Parse a pre-push hook's standard input (githooks(5)): local ref and object, remote ref and object."""
     updates = [words for line in lines.splitlines() if len(words := line.split(" ")) == 4]
-    return Push(
+    return PushedObjects(
         remote,
-        [words[1] for words in updates if not _NONE.fullmatch(words[1])],
-        [words[3] for words in updates if not _NONE.fullmatch(words[3])],
+        [words[1] for words in updates if not _NULL_OBJECT.fullmatch(words[1])],
+        [words[3] for words in updates if not _NULL_OBJECT.fullmatch(words[3])],
     )
 
 
 def search_stage(
-    stage: Stage, scanner: Scanner, findings: Findings, exclude: Sequence[str] = (), *, fwignore: bool = True
+    stage: GitChanges, scanner: Scanner, findings: Findings, exclude: Sequence[str] = (), *, fwignore: bool = True
 ) -> Steps[None]:
     """Search one of these changes.
 
@@ -105,28 +107,28 @@ def search_stage(
     """
 
     def rules(*commits: str) -> CommittedRules:
-        return CommittedRules(commits, output_of, findings, exclude, fwignore=fwignore)
+        return CommittedRules(commits, read_git_output, findings, exclude, fwignore=fwignore)
 
-    archives = Archives(scanner, findings, Bounds())
+    archives = ArchiveSearch(scanner, findings, UnpackLimits())
     match stage:
-        case Staged(objects):
+        case StagedFiles(objects):
             if objects:
                 findings.searching = "staged changes"
-                names = Names(sorted(objects), "staged")
+                names = FileNameLocator(sorted(objects), "staged")
                 yield from scanner.stream(names, io.BytesIO(names.text).readinto)
-                left_out = yield from rules(INDEX).by(list(objects))
+                left_out = yield from rules(INDEX).find_excluders(list(objects))
                 for by in left_out.values():
-                    findings.leave_out(by, is_directory=False)
-                paths = {name: names.shown(path) for path, name in objects.items() if path not in left_out}
+                    findings.record_excluded(by, is_directory=False)
+                paths = {name: names.mask(path) for path, name in objects.items() if path not in left_out}
                 if paths:
-                    yield from Repository(None, scanner, findings, archives).search_objects(paths)
-        case Message(text):
+                    yield from RepositorySearch(None, scanner, findings, archives).search_objects(paths)
+        case CommitMessage(text):
             cut = _SCISSORS.search(text)
             findings.searching = "the commit message"
             target = ScanTarget("message", "commit message")
             yield from scanner.stream(FileLocator(target), io.BytesIO(text[: cut.start()] if cut else text).readinto)
             findings.searched["message"] += 1
-        case Push(remote, objects, there):
+        case PushedObjects(remote, objects, there):
             findings.searching = "the pushed commits"
             wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in there]).encode()
             if remote and _GLOB & set(remote):
@@ -134,5 +136,5 @@ def search_stage(
             else:
                 known = ("--not", f"--remotes={remote}" if remote else "--remotes")
             if objects:
-                repository = Repository(None, scanner, findings, archives, rules(*objects))
+                repository = RepositorySearch(None, scanner, findings, archives, rules(*objects))
                 yield from repository.search_listed(wanted, known)

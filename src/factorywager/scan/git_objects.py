@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import CorruptError
 from ..flow.pieces import Steps
-from .finding import Finding, Location, ScanTarget
+from .finding import Finding, HitLocation, ScanTarget
 from .locator import LineCounter, Window
-from .unpacking import BEGINNINGS
+from .unpacking import ARCHIVE_SIGNATURES
 
 if TYPE_CHECKING:
     from .copies import Hit
@@ -37,7 +37,7 @@ class GitObject(NamedTuple):
     end: int
 
 
-class Batch:
+class CatFileParser:
     """Finds objects in the output of ``git cat-file --batch`` as it passes through a window.
 
     Each header begins with a random mark, so that it can be found from any position.  Going from header to header
@@ -132,7 +132,7 @@ class AddedObject(NamedTuple):
     path: str
 
 
-def staged(raw: bytes) -> dict[str, str]:
+def parse_staged(raw: bytes) -> dict[str, str]:
     """The object of each path in the output of ``git diff --cached --raw -z --no-abbrev``, without submodules."""
     found: dict[str, str] = {}
     fields = iter(raw.decode("utf-8", "surrogateescape").split("\0"))
@@ -143,7 +143,7 @@ def staged(raw: bytes) -> dict[str, str]:
     return found
 
 
-def changes(lines: Iterable[str]) -> Iterator[AddedObject]:
+def parse_additions(lines: Iterable[str]) -> Iterator[AddedObject]:
     """The additions in the output of ``git log --raw --no-abbrev --format=%H``, without submodules."""
     commit = ""
     for line in lines:
@@ -155,7 +155,7 @@ def changes(lines: Iterable[str]) -> Iterator[AddedObject]:
             yield AddedObject(commit, found[3], found[4])
 
 
-MESSAGE: Final = ":commit message"  # follows the repository in the path of a commit
+COMMIT_MESSAGE_SUFFIX: Final = ":commit message"  # follows the repository in the path of a commit
 _HEAD: Final = 8192  # bytes of an object that decide whether it is binary
 _BEGINNING: Final = 512  # bytes of an object that show whether it is an archive
 
@@ -174,7 +174,7 @@ class ObjectLocator:
     """
 
     def __init__(self, directory: str, paths: Mapping[str, str] | None = None) -> None:
-        self.batch = Batch(os.urandom(16).hex())
+        self.batch = CatFileParser(os.urandom(16).hex())
         self.command = ("cat-file", f"--batch={self.batch.format}", "--buffer")
         self.archives: dict[str, tuple[str, ScanTarget]] = {}
         self._directory = directory
@@ -190,7 +190,7 @@ class ObjectLocator:
         self.is_one = last is not None and last.begin <= window.base and window.base + window.filled <= last.end
         self.batch.read(window)
         begin = max(0, self._looked - window.base - _BEGINNING)
-        for text, before, kind in BEGINNINGS:
+        for text, before, kind in ARCHIVE_SIGNATURES:
             at = begin
             while (at := window.buffer.find(text, at, window.filled)) >= 0:
                 self._note_archive(window, at - before, kind)
@@ -204,14 +204,14 @@ class ObjectLocator:
             if found is not None and found.kind == "blob" and found.begin == window.base + at:
                 self.archives.setdefault(found.name, (kind, self._target(found)))
 
-    def locate(self, window: Window, hit: Hit) -> Location | None:
+    def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         found = self._found(window, hit)
         if found is None:
             return None  # across two objects: by chance
         if hit.is_unknown and (self._binary or found.kind == "tree"):
             return None  # random bytes may look like any credential
         line = None if self._binary else self._lines.at(window, hit.begin)
-        return Location(self._target(found), line, window.base + hit.begin - found.begin)
+        return HitLocation(self._target(found), line, window.base + hit.begin - found.begin)
 
     def _found(self, window: Window, hit: Hit) -> GitObject | None:
         """The object that a hit is in; looking for its header takes long, so the last one is remembered."""
@@ -232,7 +232,7 @@ class ObjectLocator:
 
     def _target(self, found: GitObject) -> ScanTarget:
         if found.kind == "commit":
-            return ScanTarget("git", f"{self._directory}{MESSAGE}", found.name)
+            return ScanTarget("git", f"{self._directory}{COMMIT_MESSAGE_SUFFIX}", found.name)
         if self._paths is not None:
             return ScanTarget("staged", self._paths[found.name], found.name)
         return ScanTarget("git", self._directory, found.name)
@@ -244,18 +244,18 @@ class ObjectLocator:
             self._lines.at(window, size)
 
 
-EVERYTHING: Final = ("--all", "--reflog")  # commits, reachable from anywhere
+ALL_COMMITS: Final = ("--all", "--reflog")  # commits, reachable from anywhere
 
 _LOG: Final = ("-m", "-t", "--root", "--raw", "--no-abbrev", "--no-renames", "--format=%H")
-_AT_A_TIME: Final = 500  # objects whose commits one `git log` finds
-_MOST_COMMITS: Final = 20  # listed of one object
+_OBJECTS_PER_LOG: Final = 500  # objects whose commits one `git log` finds
+_MAX_COMMITS: Final = 20  # listed of one object
 
-Traced = tuple[Finding, list[str]]
+TracedFinding = tuple[Finding, list[str]]
 
 
-def traced(
+def trace_commits(
     found: Sequence[Finding], output: Callable[..., Steps[bytes]], commits: Sequence[str], given: bytes | None = None
-) -> Steps[list[Traced]]:
+) -> Steps[list[TracedFinding]]:
     """The same findings with their commits, each with every path of its file in them; a message has none.
 
     Args:
@@ -264,21 +264,21 @@ def traced(
     """
     wanted = sorted({finding.target.blob for finding in found if finding.target.blob})
     history: dict[str, list[AddedObject]] = {}
-    for at in range(0, len(wanted), _AT_A_TIME):
-        finds = [f"--find-object={name}" for name in wanted[at : at + _AT_A_TIME]]
+    for at in range(0, len(wanted), _OBJECTS_PER_LOG):
+        finds = [f"--find-object={name}" for name in wanted[at : at + _OBJECTS_PER_LOG]]
         printed = yield from output("log", *commits, *_LOG, *finds, given=given)
-        for change in changes(printed.decode("utf-8", "surrogateescape").split("\n")):
+        for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)
-    return [_traced(finding, history.get(finding.target.blob or "", [])) for finding in found]
+    return [_attach_history(finding, history.get(finding.target.blob or "", [])) for finding in found]
 
 
-def _traced(finding: Finding, history: Sequence[AddedObject]) -> Traced:
+def _attach_history(finding: Finding, history: Sequence[AddedObject]) -> TracedFinding:
     target = finding.target
-    if target.path.endswith(MESSAGE):
+    if target.path.endswith(COMMIT_MESSAGE_SUFFIX):
         return finding._replace(commits=(target.blob or "",)), []
     base, mark, member = target.path.partition("!") if finding.target.blob else (target.path, "", "")
     path = history[-1].path if history else f"{target.blob} (nothing refers to it)"
     commits = tuple(dict.fromkeys(change.commit for change in reversed(history)))
     shown = target._replace(path=f"{base}:{path}{mark}{member}")
     paths = list(dict.fromkeys(change.path for change in history))
-    return finding._replace(target=shown, commits=commits[:_MOST_COMMITS]), paths
+    return finding._replace(target=shown, commits=commits[:_MAX_COMMITS]), paths

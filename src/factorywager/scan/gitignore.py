@@ -38,7 +38,7 @@ class _MalformedError(ValueError):
     """A rule that matches nothing."""
 
 
-class Rule(NamedTuple):
+class IgnoreRule(NamedTuple):
     """One line.
 
     Attributes:
@@ -66,13 +66,13 @@ class IgnoreRules:
     """The rules of one file, which are about what lies below its directory."""
 
     def __init__(self, text: bytes) -> None:
-        self.rules = list(_rules(text))
+        self.rules = list(_parse_rules(text))
         self._last_first = self.rules[::-1]
         names = [rule.name.pattern for rule in self.rules if rule.name is not None]
         self._names = re.compile(b"|".join(names) or _NEVER, re.DOTALL)
         self._paths_last_first = [rule for rule in self._last_first if rule.name is None]
 
-    def deciding(self, parts: list[bytes], is_directory: bool) -> Rule | None:
+    def find_last_match(self, parts: list[bytes], is_directory: bool) -> IgnoreRule | None:
         """The rule that decides about a path, which is the last that matches; ``None`` if none does.
 
         Args:
@@ -85,9 +85,9 @@ class IgnoreRules:
         return None
 
 
-def _rules(text: bytes) -> Iterator[Rule]:
+def _parse_rules(text: bytes) -> Iterator[IgnoreRule]:
     for line in text.removeprefix(_BOM).split(b"\n"):
-        entry = _without_spaces(line.removesuffix(b"\r").partition(b"\0")[0])
+        entry = _strip_trailing_spaces(line.removesuffix(b"\r").partition(b"\0")[0])
         if not entry or entry.startswith(b"#"):
             continue
         pattern = entry.removeprefix(b"!")
@@ -102,12 +102,12 @@ def _rules(text: bytes) -> Iterator[Rule]:
             continue
         negated = entry.startswith(b"!")
         if anywhere:
-            yield Rule(line, negated, directories, parts[0] or _ANY)
+            yield IgnoreRule(line, negated, directories, parts[0] or _ANY)
         else:
-            yield Rule(line, negated, directories, None, parts)
+            yield IgnoreRule(line, negated, directories, None, parts)
 
 
-def _without_spaces(line: bytes) -> bytes:
+def _strip_trailing_spaces(line: bytes) -> bytes:
     """A line without the spaces at its end, unless a backslash precedes them."""
     kept = line.rstrip(b" ")
     spaces = len(line) - len(kept)
@@ -127,7 +127,7 @@ def _parts(pattern: bytes) -> Iterator[re.Pattern[bytes] | None]:
             if token == _ESCAPED_SLASH:
                 yield _ANY  # wildmatch.c lets `**` stand for no part only before a plain slash
         else:
-            yield _expression(part)
+            yield _compile_part(part)
         part = []
 
 
@@ -140,7 +140,7 @@ def _tokens(pattern: bytes) -> Iterator[bytes]:
         if byte == b"?":
             yield b"[^/]"
         elif byte == b"[":
-            found, at = _class(pattern, at)
+            found, at = _parse_bracket(pattern, at)
             yield found
         elif byte in (_STAR, _SLASH):
             yield byte
@@ -156,7 +156,7 @@ def _tokens(pattern: bytes) -> Iterator[bytes]:
             yield re.escape(byte)
 
 
-def _class(pattern: bytes, at: int) -> tuple[bytes, int]:
+def _parse_bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
     """A bracket expression whose first byte within is at ``at``, and where it ends; as wildmatch.c reads it."""
     negated = pattern[at : at + 1] in (b"!", b"^")
     at += negated
@@ -206,7 +206,7 @@ def _byte(pattern: bytes, at: int) -> int:
     return pattern[at]
 
 
-def _expression(part: list[bytes]) -> re.Pattern[bytes]:
+def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:
     """One part of a path as an expression that never tries a star again (atomic groups), and so takes no time."""
     pieces = [b""]
     for token in part:

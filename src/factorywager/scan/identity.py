@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..ledger.fingerprints import SHOWN
+from ..ledger.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -20,7 +20,7 @@ _ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log"})
 _KEYLESS: Final = "entry-"
 
 
-def keyless(ref: Ref, member: str, modified: datetime, kind: str, where: str) -> str:
+def make_keyless_id(ref: Ref, member: str, modified: datetime, kind: str, where: str) -> str:
     """The identity of an entry's value in a place, for a store without a key.
 
     It is made of the time of the entry's last change instead of the value, so it shows nothing about the value, and
@@ -29,15 +29,15 @@ def keyless(ref: Ref, member: str, modified: datetime, kind: str, where: str) ->
     from hashlib import sha256
 
     parts = (*ref, *([member] if member else []), modified.isoformat(), kind, where)
-    return _KEYLESS + sha256("\0".join(parts).encode(errors="surrogateescape")).hexdigest()[:SHOWN]
+    return _KEYLESS + sha256("\0".join(parts).encode(errors="surrogateescape")).hexdigest()[:SHOWN_DIGITS]
 
 
 def is_keyless(identity: str) -> bool:
-    """Whether `keyless` made it."""
+    """Whether `make_keyless_id` made it."""
     return identity.startswith(_KEYLESS)
 
 
-class Identities:
+class CanonicalPaths:
     """Gives each location one name: its path from the top of the work tree, so that a baseline works in every clone, or
     else its absolute path.
 

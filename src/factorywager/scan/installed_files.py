@@ -12,17 +12,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..transports.files.descriptor import read_now
-from ..transports.files.reading import open_found, read_found
+from ..transports.files.reading import open_no_follow, read_regular_file
 
 if TYPE_CHECKING:
     from .finding import Findings, ScanTarget
 
 _NAME: Final = "--unknown (unmodified files of installed packages)"
 
-_DEBIANS: Final = Path("/usr/lib/python3/dist-packages")
+_DEBIAN_PACKAGES: Final = Path("/usr/lib/python3/dist-packages")
 _DIRECTORIES: Final = ("site-packages", "dist-packages")
-_LONGEST: Final = 16 << 20  # bytes of a list of files; that of ansible has 1 MB
-_AT_A_TIME: Final = 1 << 16  # bytes
+_MAX_RECORD_SIZE: Final = 16 << 20  # bytes of a list of files; that of ansible has 1 MB
+_CHUNK_SIZE: Final = 1 << 16  # bytes
 
 _Digest = tuple[str, str]  # the algorithm, and what it makes, written as the lists have it
 
@@ -46,7 +46,7 @@ class InstalledFiles:
         if target.path not in self._answers:
             self._answers[target.path] = found = self._has(Path(os.path.abspath(target.path)))  # links stay
             if found:
-                self._findings.leave_out(_NAME, is_directory=False)
+                self._findings.record_excluded(_NAME, is_directory=False)
         return self._answers[target.path]
 
     def _has(self, path: Path) -> bool:
@@ -60,7 +60,7 @@ class InstalledFiles:
 
     def _of(self, directory: Path) -> dict[str, _Digest]:
         if directory not in self._digests:
-            self._digests[directory] = found = _of_debian() if directory == _DEBIANS else {}
+            self._digests[directory] = found = _read_debian_digests() if directory == _DEBIAN_PACKAGES else {}
             for record in directory.glob("*.dist-info/RECORD"):
                 # PEP 610: it came from a directory or a repository, which may be the user's own
                 if not (record.parent / "direct_url.json").exists():
@@ -68,13 +68,13 @@ class InstalledFiles:
         return self._digests[directory]
 
 
-def _of_debian() -> dict[str, _Digest]:
+def _read_debian_digests() -> dict[str, _Digest]:
     """The digests of files in Debian's own packages (deb-md5sums(5))."""
     found: dict[str, _Digest] = {}
     for listed in Path("/var/lib/dpkg/info").glob("python3*.md5sums"):
         for line in _lines(listed):
             digest, _, path = line.partition("  ")
-            found[path.removeprefix(f"{str(_DEBIANS)[1:]}/")] = "md5", digest
+            found[path.removeprefix(f"{str(_DEBIAN_PACKAGES)[1:]}/")] = "md5", digest
     return found
 
 
@@ -90,16 +90,16 @@ def _read(record: Path) -> dict[str, _Digest]:
 
 def _lines(path: Path) -> list[str]:
     try:
-        return read_found(path, _LONGEST).decode(errors="replace").splitlines()
+        return read_regular_file(path, _MAX_RECORD_SIZE).decode(errors="replace").splitlines()
     except OSError:
         return []
 
 
 def _digest(path: Path, algorithm: str) -> _Digest | None:
     made = hashlib.new(algorithm, usedforsecurity=False)
-    buffer = bytearray(_AT_A_TIME)
+    buffer = bytearray(_CHUNK_SIZE)
     try:
-        descriptor = open_found(path)
+        descriptor = open_no_follow(path)
         try:
             while size := read_now(descriptor, buffer):
                 made.update(memoryview(buffer)[:size])

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 from ..errors import DeadlineError, PlatformError
 from ..flow import Deadline
 from ..flow.pieces import Steps
-from ..transports.child import Child
-from ..transports.processes import Command, find
-from .finding import Findings, Location, ScanTarget
+from ..transports.child import ChildProcess
+from ..transports.processes import Command, find_program
+from .finding import Findings, HitLocation, ScanTarget
 from .locator import FileLocator
 from .program_output import cancelable_read
 from .scanner import Scanner
@@ -25,17 +25,17 @@ if TYPE_CHECKING:
 _PROC: Final = Path("/proc")
 _PARTS: Final = ("environ", "cmdline")
 _CURSOR: Final = b"__CURSOR="
-_PATIENCE: Final = 60.0  # seconds without a byte from journalctl
+_TIMEOUT: Final = 60.0  # seconds without a byte from journalctl
 _JOURNALS: Final = ("/var/log/journal", "/run/log/journal")  # systemd-journald(8)
 
 
-def exists_here(place: str) -> bool:
+def is_place_available(place: str) -> bool:
     """Whether this system has the place ``process`` (Linux's ``/proc``), or ``journal``."""
     is_linux = sys.platform == "linux"
     if place == "process" or not is_linux:
         return is_linux
     try:
-        find("journalctl", os.environ)
+        find_program("journalctl", os.environ)
     except PlatformError:
         return any(map(os.path.isdir, _JOURNALS))
     return True
@@ -70,14 +70,14 @@ def search_journal(
     if since is not None:
         arguments.append(f"--since=@{since:.0f}")
     try:
-        program = find("journalctl", os.environ)
+        program = find_program("journalctl", os.environ)
     except PlatformError:
         findings.skip("journal", "journalctl is not installed")
         return
     try:
-        with Child(Command([program, *arguments], os.environ)) as child:
-            yield from scanner.stream(JournalLocator(), cancelable_read(child, _PATIENCE))
-            status = child.wait(Deadline(_PATIENCE))
+        with ChildProcess(Command([program, *arguments], os.environ)) as child:
+            yield from scanner.stream(JournalLocator(), cancelable_read(child, _TIMEOUT))
+            status = child.wait(Deadline(_TIMEOUT))
     except (PlatformError, DeadlineError) as error:
         findings.skip("journal", error.message)
         return
@@ -95,13 +95,13 @@ class JournalLocator:
     def advance(self, window: Window) -> None:
         """Nothing to take in: the cursor is looked up for each hit."""
 
-    def locate(self, window: Window, hit: Hit) -> Location | None:
+    def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         begin = window.buffer.rfind(_CURSOR, 0, hit.begin)
         end = window.buffer.find(b"\n", max(0, begin), hit.begin)
         path = "journal"
         if 0 <= begin < end:
             path += ":" + window.buffer[begin + len(_CURSOR) : end].decode("ascii", "replace")
-        return Location(ScanTarget("journal", path), None, window.base + hit.begin)
+        return HitLocation(ScanTarget("journal", path), None, window.base + hit.begin)
 
     def forget(self, window: Window, size: int) -> None:
         """Nothing to keep."""

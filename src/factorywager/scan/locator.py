@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Protocol
 
-from .finding import Location, ScanTarget
+from .finding import HitLocation, ScanTarget
 
 if TYPE_CHECKING:
     from .copies import Hit
@@ -76,7 +76,7 @@ class Locator(Protocol):
         """Take in what the window holds now; called once for each filling."""
         ...
 
-    def locate(self, window: Window, hit: Hit) -> Location | None:
+    def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         """The location of a hit in the window; ``None`` if it is none after all."""
         ...
 
@@ -123,11 +123,11 @@ class FileLocator:
         if self._binary is None:
             self._binary = window.has_zero(0, min(_HEAD, window.filled))
 
-    def locate(self, window: Window, hit: Hit) -> Location | None:
+    def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         if self._binary:
             # random bytes may look like any credential
-            return None if hit.is_unknown else Location(self._target, None, window.base + hit.begin)
-        return Location(self._target, self._lines.at(window, hit.begin), window.base + hit.begin)
+            return None if hit.is_unknown else HitLocation(self._target, None, window.base + hit.begin)
+        return HitLocation(self._target, self._lines.at(window, hit.begin), window.base + hit.begin)
 
     def forget(self, window: Window, size: int) -> None:
         if not self._binary:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ..flow.pieces import Steps
-from .finding import Location, ScanTarget
+from .finding import HitLocation, ScanTarget
 
 if TYPE_CHECKING:
     from .copies import Hit
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _MASK: Final = "***"  # in place of a value
 
 
-class Names:
+class FileNameLocator:
     """Locates hits among the names of files, and masks them, since a report shows names.
 
     Args:
@@ -46,7 +46,7 @@ class Names:
             self._ends.append(at)
         self._masked: dict[str, bytearray] = {}
 
-    def shown(self, path: str) -> str:
+    def mask(self, path: str) -> str:
         """The path without the values that are in it."""
         masked = self._masked.get(path)
         if masked is None:
@@ -56,7 +56,7 @@ class Names:
     def advance(self, window: Window) -> None:
         """Nothing to take in: the names are here."""
 
-    def locate(self, window: Window, hit: Hit) -> Location | None:
+    def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         begin, end = window.base + hit.begin, window.base + hit.end
         number = bisect_right(self._ends, begin)
         path, first = self._paths[number], self._ends[number] - len(self._bytes[number]) - 1
@@ -65,7 +65,7 @@ class Names:
         masked[inside] = bytes(inside.stop - inside.start)
         if self._place is None:
             return None
-        return Location(ScanTarget(self._place, f"{self._folder}{self.shown(path)} (its name)"), None, begin - first)
+        return HitLocation(ScanTarget(self._place, f"{self._folder}{self.mask(path)} (its name)"), None, begin - first)
 
     def forget(self, window: Window, size: int) -> None:
         """Nothing to keep."""
@@ -80,9 +80,9 @@ def mask_names(scanner: Scanner, findings: Findings, said: Sequence[str]) -> Ste
     Returns:
         the same texts without values.
     """
-    names = Names(sorted({*findings.paths(), *said}), None)
+    names = FileNameLocator(sorted({*findings.paths(), *said}), None)
     searched = findings.bytes
     yield from scanner.stream(names, io.BytesIO(names.text).readinto)
     findings.bytes = searched
-    findings.rename(names.shown)
-    return [names.shown(each) for each in said]
+    findings.rename(names.mask)
+    return [names.mask(each) for each in said]

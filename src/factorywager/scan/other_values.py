@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from ..errors import FactoryWagerError
     from ..model import Info, Ref
     from ..operations import Operations
-    from .finding import Unsearched
+    from .finding import UnsearchedPath
     from .stored_values import SkippedEntry, StoredValue
 
 
@@ -41,7 +41,7 @@ class OtherValues:
         self.stores: dict[object, OtherStore] = {}
         self.values: list[StoredValue] = []
         self.left_out: list[SkippedEntry] = []
-        self.failures: list[tuple[Ref | None, Unsearched]] = []
+        self.failures: list[tuple[Ref | None, UnsearchedPath]] = []
         self.variables: dict[Ref, str] = {}
 
 

@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from .document import describe_entry, describe_places, describe_reason, stated
+from .document import append_gaps, describe_entry, describe_places, describe_reason
 
-_MOST_PLACES: Final = 8  # of one entry that are listed; the JSON has all
-_MOST_NAMED: Final = 3  # paths in the title
-_MOST_LISTED: Final = 200  # findings, entries, and paths that were passed over; the JSON has all
+_MAX_PLACES: Final = 8  # of one entry that are listed; the JSON has all
+_MAX_NAMED: Final = 3  # paths in the title
+_MAX_LISTED: Final = 200  # findings, entries, and paths that were passed over; the JSON has all
 
 _NAMED_ENTRIES: Final = ("an ordinary word", "too short", "cannot be read", "protected")
 
@@ -49,7 +49,7 @@ def verdict(proof: Mapping[str, Any]) -> str:
     """The outcome in one sentence, with everything that it does not cover."""
     count = len(proof["scan"]["found"])
     if count:
-        return stated(f"Found {count:,} plaintext {'copy' if count == 1 else 'copies'}", proof["scan"])
+        return append_gaps(f"Found {count:,} plaintext {'copy' if count == 1 else 'copies'}", proof["scan"])
     scanned = proof["scan"]
     if scanned.get("unsearched"):  # a report from before version 1.4 has none
         return "Inconclusive: some paths could not be searched"
@@ -58,24 +58,24 @@ def verdict(proof: Mapping[str, Any]) -> str:
     if scanned.get("excluded") and not sum(scanned["searched"]["places"].values()):
         return "Inconclusive: everything was excluded"
     partly = "" if proof["complete"] else " in what was searched"
-    return stated(f"No plaintext copies found{partly}", scanned)
+    return append_gaps(f"No plaintext copies found{partly}", scanned)
 
 
 def project(proof: Mapping[str, Any]) -> str:
     """The names of the folders that were searched: ``shop`` for ``/home/ada/shop``."""
     names = [os.path.basename(path) or path for path in proof["paths"]]  # of a report, not of a file
-    more = len(names) - _MOST_NAMED
-    return ", ".join(names[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+    more = len(names) - _MAX_NAMED
+    return ", ".join(names[:_MAX_NAMED]) + (f" and {more} more" if more > 0 else "")
 
 
 def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     """The page."""
     yield _line("title", f"{verdict(proof)} - ", ForeignText(project(proof)), f", {proof['made']}")
-    yield from _searched(proof)
-    yield from _found(proof["scan"]["found"])
+    yield from _scope_lines(proof)
+    yield from _finding_lines(proof["scan"]["found"])
     yield _line("head", "Next steps")
     for step in proof["remains"]:
-        yield from _step(step)
+        yield from _step_lines(step)
     if not proof["remains"]:
         yield _line("line", "None")
     if proof.get("replaced"):
@@ -96,7 +96,7 @@ def _line(kind: str, *parts: str) -> PageLine:
     return PageLine(kind, parts)
 
 
-def _searched(proof: Mapping[str, Any]) -> Iterator[PageLine]:
+def _scope_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     scanned = proof["scan"]
     searched = scanned["searched"]
     yield _line("head", "Scope")
@@ -104,7 +104,7 @@ def _searched(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line(
             "line", "Host: ", ForeignText(proof["host"]), f" ({proof['system']}), FactoryWager {proof['version']}"
         )
-    yield from _options(proof.get("plan", {}))
+    yield from _option_lines(proof.get("plan", {}))
     for each in scanned.get("excluded", ()):
         yield _line("item", "EXCLUDED by ", ForeignText(each["by"]), f": {_files(each)}")
     values = "1 value" if searched["values"] == 1 else f"{searched['values']:,} values"
@@ -115,19 +115,19 @@ def _searched(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("item", "NOT searched: ", ForeignText(each["path"]), f" ({describe_reason(each['why'])})")
     places = describe_places(searched["places"])
     yield _line("line", f"Searched {places} ({searched['bytes'] / 1e6:,.1f} MB in {scanned['seconds']:.1f} s)")
-    yield from _entries(proof)
+    yield from _entry_lines(proof)
     for why, number in Counter(each["why"] for each in scanned["passed_over"]).most_common():
         yield _line(
             "line", f"Skipped {number:,} {'path' if number == 1 else 'paths'} (", ForeignText(describe_reason(why)), ")"
         )
-        for each in _listed([each for each in scanned["passed_over"] if each["why"] == why]):
+        for each in _truncate([each for each in scanned["passed_over"] if each["why"] == why]):
             yield _line("item", each if isinstance(each, str) else ForeignText(each["path"]))
 
 
-def _entries(proof: Mapping[str, Any]) -> Iterator[PageLine]:
+def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     """The entries whose values were searched for, and those that were left out."""
     left_out = proof["scan"]["left_out"]
-    for each in _listed([each for each in left_out if each["why"].startswith(_NAMED_ENTRIES)]):
+    for each in _truncate([each for each in left_out if each["why"].startswith(_NAMED_ENTRIES)]):
         if isinstance(each, str):
             yield _line("item", f"NOT searched for: {each}")
         else:
@@ -142,18 +142,18 @@ def _entries(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("item", f"not searched for: previous versions of {earlier:,} of these secrets")
     if proof.get("entries"):
         yield _line("line", "Secrets searched for:")
-    for each in _listed(proof.get("entries", ())):
+    for each in _truncate(proof.get("entries", ())):
         yield _line("item", each if isinstance(each, str) else _entry(each))
 
 
-def _found(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
+def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
     yield _line("head", "Findings")
     kinds = Counter((each["place"], each["kind"]) for each in found)
     for (place, kind), number in sorted(kinds.items()):
         yield _line("line", f"{number:,} in {place} ({kind})")
     if not kinds:
         yield _line("line", "None")
-    for each in _listed(found):
+    for each in _truncate(found):
         if isinstance(each, str):
             yield _line("item", each)
             continue
@@ -165,18 +165,18 @@ def _found(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
         yield _line("item", ForeignText(each["path"]), f"{where}: {each['kind']}", *names)
 
 
-def _listed(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
+def _truncate(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
     """The first ones, and how many more there are."""
-    yield from found[:_MOST_LISTED]
-    if len(found) > _MOST_LISTED:
-        yield f"and {len(found) - _MOST_LISTED:,} more (see the JSON report)"
+    yield from found[:_MAX_LISTED]
+    if len(found) > _MAX_LISTED:
+        yield f"and {len(found) - _MAX_LISTED:,} more (see the JSON report)"
 
 
 def _entry(entry: Mapping[str, Any]) -> ForeignText:
     return ForeignText(describe_entry(entry))
 
 
-def _options(plan: Mapping[str, Any]) -> Iterator[PageLine]:
+def _option_lines(plan: Mapping[str, Any]) -> Iterator[PageLine]:
     """The options that narrowed or widened the search."""
     if plan:
         yield _line("line", f"Places: {', '.join(['files', *plan['places']])}")
@@ -194,7 +194,7 @@ def _files(excluded: Mapping[str, Any]) -> str:
     return " and ".join(words) or "older commits only"
 
 
-def _step(step: Mapping[str, Any]) -> Iterator[PageLine]:
+def _step_lines(step: Mapping[str, Any]) -> Iterator[PageLine]:
     entry = _entry(step)
     if not step["name"]:
         yield _line("line", "Store each possible secret, rotate it if it may have leaked, and remove it from:")
@@ -211,16 +211,16 @@ def _step(step: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("line", "Remove the old value of ", entry, " (already replaced) from:")
     else:
         yield _line("line", "Remove ", entry, " from:")
-    for path in step["places"][:_MOST_PLACES]:
+    for path in step["places"][:_MAX_PLACES]:
         yield _line("item", ForeignText(path))
-    if len(step["places"]) > _MOST_PLACES:
-        yield _line("item", f"and {len(step['places']) - _MOST_PLACES:,} more places")
+    if len(step["places"]) > _MAX_PLACES:
+        yield _line("item", f"and {len(step['places']) - _MAX_PLACES:,} more places")
     for sentence in step["revoke"] if step["rotate"] or step.get("replaced") or not step["name"] else ():
         yield _line("line", f"To revoke it: {sentence}")
 
 
 # The report inside the page, so that the page can be verified.
-CARRIED: Final = re.compile(rb'<script type="application/json" id="report">(.*?)</script>', re.DOTALL)
+EMBEDDED_REPORT: Final = re.compile(rb'<script type="application/json" id="report">(.*?)</script>', re.DOTALL)
 
 _STYLE: Final = (
     "body{font:15px/1.5 system-ui,sans-serif;max-width:52rem;margin:2rem auto;padding:0 1rem;color:#1b1b1f}"
@@ -269,12 +269,12 @@ def html(proof: Mapping[str, Any], shown: Callable[[str], str]) -> str:
         '<meta name="viewport" content="width=device-width,initial-scale=1">'
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
         f"<title>{escape(shown(project(proof)))} - FactoryWager scan report</title>"
-        f"<style>{_STYLE}</style></head><body>\n" + "\n".join(_in_lists(proof, element)) + "\n"
+        f"<style>{_STYLE}</style></head><body>\n" + "\n".join(_group_items(proof, element)) + "\n"
         f'<script type="application/json" id="report">{carried}</script>\n</body></html>'
     )
 
 
-def _in_lists(proof: Mapping[str, Any], element: Callable[[PageLine], str]) -> Iterator[str]:
+def _group_items(proof: Mapping[str, Any], element: Callable[[PageLine], str]) -> Iterator[str]:
     for is_item, group in groupby(lines(proof), lambda line: line.kind == "item"):
         if is_item:
             yield "<ul>"

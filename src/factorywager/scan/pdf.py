@@ -15,20 +15,20 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import IO, Any, Final, NamedTuple
 
-from .unpacking import Ahead, Inflated, Piecewise, Unpacked, ZlibStream
+from .unpacking import ChunkedDecoder, DecompressingReader, LookaheadReader, ZlibDecompressor, ZlibStream
 
 # The beginning of a deflated stream, also in the digits of base 85 (7.3.8, 7.4.3).
 _STREAM: Final = re.compile(
     rb"(?<!end)stream\r?\n(?:(?=[\x08\x18\x28\x38\x48\x58\x68\x78])|\s*(?P<digits>(?=G[QR\[\\ab-i])))"
 )
 _OVERLAP: Final = 16  # bytes that decide whether a stream begins
-_LARGEST: Final = 4 << 20  # bytes of a stream that may be text; a page has some 10 KB
-_MOST_TEXT: Final = 64 << 20  # bytes of these, and of what is outside of streams
-_MOST_CODES: Final = 1 << 16  # of a font
-_MOST_FONTS: Final = 16  # that have one name, on different pages
+_MAX_STREAM_SIZE: Final = 4 << 20  # bytes of a stream that may be text; a page has some 10 KB
+_MAX_TEXT_SIZE: Final = 64 << 20  # bytes of these, and of what is outside of streams
+_MAX_CODES: Final = 1 << 16  # of a font
+_MAX_FONTS: Final = 16  # that have one name, on different pages
 
 _LONGEST_HEAD: Final = 4096  # bytes before a stream, or a part of an object, that hold the object's number
-_NOT_PACKED: Final = re.compile(rb"(?<!end)stream\r?\n")
+_RAW_STREAM: Final = re.compile(rb"(?<!end)stream\r?\n")
 _OBJECT: Final = re.compile(rb"(\d{1,10})\s\d{1,5}$")
 _FIRST: Final = re.compile(rb"/First\s+(\d{1,10})")
 _REFERENCE: Final = re.compile(rb"/([^\s/<>()\[\]{}%]{1,127})\s+(\d{1,10})\s+\d{1,5}\s+R\b")
@@ -39,30 +39,30 @@ _RANGE: Final = re.compile(
     rb"<([0-9A-Fa-f]{1,8})>\s*<([0-9A-Fa-f]{1,8})>\s*(?:<([0-9A-Fa-f\s]*)>|\[([0-9A-Fa-f\s<>]*)\])"
 )
 # The choice of a font, or a string; parentheses may be within others.
-_SHOWN: Final = re.compile(
+_FONT_OR_STRING: Final = re.compile(
     rb"/([^\s/<>()\[\]{}%]+)\s+[-+0-9.]+\s+Tf\b"
     rb"|\(((?:[^()\\]|\\.|\((?:[^()\\]|\\.|\((?:[^()\\]|\\.)*+\))*+\))*+)\)|<([0-9A-Fa-f\s]*+)>",
     re.DOTALL,
 )
-_SHOWS: Final = re.compile(rb"[)>\]]\s*(?:T[jJ]|'|\")\s")
+_TEXT_OPERATOR: Final = re.compile(rb"[)>\]]\s*(?:T[jJ]|'|\")\s")
 _ESCAPE: Final = re.compile(rb"\\([0-7]{1,3}|\r\n|.)", re.DOTALL)
 _ESCAPED: Final = dict(zip(b"nrtbf\n\r", (b"\n", b"\r", b"\t", b"\b", b"\f", b"", b""), strict=True))  # 7.3.4.2
 
 
-class _Letters(NamedTuple):
+class _CharacterMap(NamedTuple):
     """What the codes of a font stand for; each code has one byte or two."""
 
     width: int
     by_code: Mapping[int, str]
 
 
-_AS_WRITTEN: Final = _Letters(1, {})
+_IDENTITY_MAP: Final = _CharacterMap(1, {})
 
 
-class _Digits(Piecewise):
+class _Base85Stream(ChunkedDecoder):
     """Decodes an ASCII85 stream."""
 
-    def __init__(self, ahead: Ahead) -> None:
+    def __init__(self, ahead: LookaheadReader) -> None:
         super().__init__(ahead)
         self._text = b""
         self._ended = False
@@ -80,7 +80,7 @@ class _Digits(Piecewise):
         return data
 
 
-class _Rejoined(io.RawIOBase):
+class _PrefixedStream(io.RawIOBase):
     """A stream of which the beginning was read already."""
 
     def __init__(self, first: bytes, rest: io.RawIOBase) -> None:
@@ -93,32 +93,32 @@ class _Rejoined(io.RawIOBase):
         return size or self._rest.readinto(into) or 0
 
 
-def of_pdf(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase | io.BytesIO]]:
+def iter_pdf_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase | io.BytesIO]]:
     """The streams of a PDF that are deflated, as most are; of a page, the text.
 
     Raises:
         OSError: it is encrypted, or has more text than is read.
     """
-    ahead = Ahead(raw)
-    text = _Text()
+    ahead = LookaheadReader(raw)
+    text = _TextExtractor()
     number = 0
     while True:
         found = _STREAM.search(ahead.rest)
         if found is None:
-            text.skims(ahead.rest[:-_OVERLAP])
+            text.add_non_stream(ahead.rest[:-_OVERLAP])
             ahead.rest = ahead.rest[-_OVERLAP:]
             if not ahead.more():
                 break
             continue
         number += 1
-        text.skims(ahead.rest[: found.start()])
+        text.add_non_stream(ahead.rest[: found.start()])
         ahead.rest = ahead.rest[found.end() :]
         stream: io.RawIOBase = ZlibStream(ahead)
         if found["digits"] is not None:
-            stream = Unpacked(_Digits(ahead), lambda: Inflated(15), several=False)  # type: ignore[arg-type]
+            stream = DecompressingReader(_Base85Stream(ahead), lambda: ZlibDecompressor(15), several=False)  # type: ignore[arg-type]
         first = _read(stream)
-        if not text.takes(f"stream {number}", first, bytes(text.between[-_LONGEST_HEAD:])):
-            yield f"stream {number}", _Rejoined(first, stream)
+        if not text.add_stream(f"stream {number}", first, bytes(text.between[-_LONGEST_HEAD:])):
+            yield f"stream {number}", _PrefixedStream(first, stream)
     yield from text.pages()
     if b"/Encrypt" in text.between:
         raise OSError(errno.EACCES, "encrypted")
@@ -130,12 +130,12 @@ def _read(stream: io.RawIOBase) -> bytes:
     """The beginning of a stream; of damaged data, what is readable."""
     data = bytearray()
     with suppress(ValueError, EOFError, OSError):
-        while len(data) < _LARGEST and (more := stream.read(1 << 16)):
+        while len(data) < _MAX_STREAM_SIZE and (more := stream.read(1 << 16)):
             data += more
     return bytes(data)
 
 
-class _Text:
+class _TextExtractor:
     """Collects a document's pages and fonts, and extracts their text.
 
     Attributes:
@@ -148,27 +148,27 @@ class _Text:
         self.is_cut = False
         self._size = 0
         self._pages: list[tuple[str, bytes]] = []
-        self._letters: dict[int, _Letters] = {}  # by the numbers of the tables
+        self._letters: dict[int, _CharacterMap] = {}  # by the numbers of the tables
         self._objects: list[tuple[int, bytes]] = []  # that stand in streams, with their numbers
 
-    def skims(self, data: bytes) -> None:
+    def add_non_stream(self, data: bytes) -> None:
         """Take in what stands between streams."""
         if b" obj" in data or b"\0" not in data:
-            self.between += data[: _MOST_TEXT - len(self.between)]
-            self.is_cut = self.is_cut or len(self.between) == _MOST_TEXT
+            self.between += data[: _MAX_TEXT_SIZE - len(self.between)]
+            self.is_cut = self.is_cut or len(self.between) == _MAX_TEXT_SIZE
 
-    def takes(self, name: str, data: bytes, before: bytes) -> bool:
+    def add_stream(self, name: str, data: bytes, before: bytes) -> bool:
         """Take in a stream, if it is a page; otherwise it is searched as it is."""
         self._size += len(data)
-        if self._size > _MOST_TEXT:
+        if self._size > _MAX_TEXT_SIZE:
             self.is_cut = True
             return False
         head = before[before.rfind(b" obj") + 1 :]
         if b"beginbf" in data:
-            self._letters[_object(before, len(before))] = _letters(data)
+            self._letters[_find_object_number(before, len(before))] = _parse_character_map(data)
         elif b"/ObjStm" in head:
-            self._objects += _objects(data, _FIRST.findall(head))
-        elif len(data) < _LARGEST and b" Tf" in data and _SHOWS.search(data):
+            self._objects += _parse_object_stream(data, _FIRST.findall(head))
+        elif len(data) < _MAX_STREAM_SIZE and b" Tf" in data and _TEXT_OPERATOR.search(data):
             self._pages.append((name, data))
             return True
         return False
@@ -178,30 +178,30 @@ class _Text:
         self._take_unpacked(bytes(self.between))
         fonts = self._fonts()
         for name, page in self._pages:
-            chosen = {found[1] for found in _SHOWN.finditer(page) if found[1]}
+            chosen = {found[1] for found in _FONT_OR_STRING.finditer(page) if found[1]}
             ways = max((len(fonts[font]) for font in chosen), default=1)
-            self.is_cut = self.is_cut or ways > _MOST_FONTS
-            written = {_written(page, fonts, way) for way in range(min(max(ways, 1), _MOST_FONTS))}
+            self.is_cut = self.is_cut or ways > _MAX_FONTS
+            written = {_extract_page_text(page, fonts, way) for way in range(min(max(ways, 1), _MAX_FONTS))}
             yield name, io.BytesIO("\n".join(sorted(written)).encode("utf-8", "replace"))
 
     def _take_unpacked(self, between: bytes) -> None:
         number = at = 0
-        while (found := _NOT_PACKED.search(between, at)) is not None:
+        while (found := _RAW_STREAM.search(between, at)) is not None:
             number += 1
-            end = between.find(b"endstream", found.end(), found.end() + _LARGEST)
-            at = end if end >= 0 else found.end() + _LARGEST
+            end = between.find(b"endstream", found.end(), found.end() + _MAX_STREAM_SIZE)
+            at = end if end >= 0 else found.end() + _MAX_STREAM_SIZE
             if end >= 0:
                 before = between[max(0, found.start() - _LONGEST_HEAD) : found.start()]
-                self.takes(f"text {number}", between[found.end() : end], before)
+                self.add_stream(f"text {number}", between[found.end() : end], before)
 
-    def _fonts(self) -> Mapping[bytes, list[_Letters]]:
+    def _fonts(self) -> Mapping[bytes, list[_CharacterMap]]:
         """By the names that pages have for them."""
         between = bytes(self.between)
-        tables = {_object(between, found.start()): int(found[1]) for found in _TABLE.finditer(between)}
+        tables = {_find_object_number(between, found.start()): int(found[1]) for found in _TABLE.finditer(between)}
         for number, written in self._objects:
             if table := _TABLE.search(written):
                 tables[number] = int(table[1])
-        fonts: defaultdict[bytes, list[_Letters]] = defaultdict(list)
+        fonts: defaultdict[bytes, list[_CharacterMap]] = defaultdict(list)
         for text in (between, *(written for _, written in self._objects)):
             for name, number in _REFERENCE.findall(text):
                 letters = self._letters.get(tables.get(int(number), -2))
@@ -210,14 +210,14 @@ class _Text:
         return fonts
 
 
-def _object(data: bytes, at: int) -> int:
+def _find_object_number(data: bytes, at: int) -> int:
     """The number of the object that a position is in; -1 if it is not known."""
     begin = data.rfind(b" obj", max(0, at - _LONGEST_HEAD), at)
     found = _OBJECT.search(data, max(0, begin - 16), max(0, begin))
     return int(found[1]) if found else -1
 
 
-def _objects(data: bytes, firsts: list[bytes]) -> Iterator[tuple[int, bytes]]:
+def _parse_object_stream(data: bytes, firsts: list[bytes]) -> Iterator[tuple[int, bytes]]:
     """The objects of a stream of objects, with their numbers (7.5.7)."""
     first = int(firsts[-1]) if firsts else 0
     with suppress(ValueError):
@@ -227,7 +227,7 @@ def _objects(data: bytes, firsts: list[bytes]) -> Iterator[tuple[int, bytes]]:
             yield number, data[begin:end]
 
 
-def _letters(table: bytes) -> _Letters:
+def _parse_character_map(table: bytes) -> _CharacterMap:
     """Read a table of a font (9.10.3)."""
     by_code: dict[int, str] = {}
     width = 1
@@ -237,42 +237,42 @@ def _letters(table: bytes) -> _Letters:
             code = int(first, 16)
             width = max(width, len(first) // 2)
             if each:
-                by_code.update(enumerate(map(_decoded, re.findall(rb"<([^>]*)>", each)), code))
-            elif text := _decoded(letters):
-                for more in range(min(int(last or first, 16) - code, _MOST_CODES - len(by_code)) + 1):
+                by_code.update(enumerate(map(_decode_utf16_hex, re.findall(rb"<([^>]*)>", each)), code))
+            elif text := _decode_utf16_hex(letters):
+                for more in range(min(int(last or first, 16) - code, _MAX_CODES - len(by_code)) + 1):
                     by_code[code + more] = text[:-1] + chr(min(ord(text[-1]) + more, 0x10FFFF))
-    return _Letters(width, by_code)
+    return _CharacterMap(width, by_code)
 
 
-def _decoded(digits: bytes) -> str:
-    return _data(digits).decode("utf-16-be", "replace")
+def _decode_utf16_hex(digits: bytes) -> str:
+    return _decode_hex(digits).decode("utf-16-be", "replace")
 
 
-def _data(digits: bytes) -> bytes:
+def _decode_hex(digits: bytes) -> bytes:
     """What hexadecimal digits stand for; the last one may be missing (7.3.4.3)."""
     digits = b"".join(digits.split())
     return bytes.fromhex((digits + b"0" * (len(digits) % 2)).decode())
 
 
-def _written(page: bytes, fonts: Mapping[bytes, list[_Letters]], way: int) -> str:
+def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], way: int) -> str:
     """All strings of a page, joined.
 
     Args:
         way: of several fonts with one name, the one to choose.
     """
-    letters = _AS_WRITTEN
+    letters = _IDENTITY_MAP
     parts = []
-    for font, string, digits in _SHOWN.findall(page):
+    for font, string, digits in _FONT_OR_STRING.findall(page):
         if font:
             known = fonts.get(font)
-            letters = known[way % len(known)] if known else _AS_WRITTEN
+            letters = known[way % len(known)] if known else _IDENTITY_MAP
             continue
-        codes = _data(digits) if digits else _ESCAPE.sub(_unescaped, string) if b"\\" in string else string
+        codes = _decode_hex(digits) if digits else _ESCAPE.sub(_unescape, string) if b"\\" in string else string
         text = codes.decode("utf-16-be", "replace") if letters.width == 2 else codes.decode("latin-1")
         parts.append(text.translate(letters.by_code))
     return "".join(parts)
 
 
-def _unescaped(found: re.Match[bytes]) -> bytes:
+def _unescape(found: re.Match[bytes]) -> bytes:
     escape = found[1]
     return bytes((int(escape, 8) & 0xFF,)) if escape.isdigit() else _ESCAPED.get(escape[0], escape)

@@ -10,23 +10,23 @@ from typing import TYPE_CHECKING, Final
 from ..errors import PlatformError
 from ..flow import Deadline
 from ..flow.pieces import Steps
-from ..transports.child import Child
+from ..transports.child import ChildProcess
 from ..transports.git import git
 from ..transports.processes import Command
 
 if TYPE_CHECKING:
-    from .scanner import Read
+    from .scanner import ReadInto
 
 
-_WAIT: Final = 0.1  # seconds that a canceled scan may have to wait for a program that prints nothing
-_PATIENCE: Final = 60.0  # seconds without a byte from git
+_POLL_INTERVAL: Final = 0.1  # seconds that a canceled scan may have to wait for a program that prints nothing
+_TIMEOUT: Final = 60.0  # seconds without a byte from git
 _PIPE: Final = 1 << 20  # bytes; Linux's default is 64 KiB (pipe(7))
 # git writes 4 KiB at a time.  Reading each write at once would cost two context switches, more than searching it takes;
 # a pause lets a large pipe fill meanwhile.
 _PAUSE: Final = 0.001  # seconds
 
 
-def cancelable_read(child: Child, patience: float) -> Read:
+def cancelable_read(child: ChildProcess, patience: float) -> ReadInto:
     """A function that reads a program's output, and returns ``None`` when there is nothing yet.
 
     Args:
@@ -36,7 +36,7 @@ def cancelable_read(child: Child, patience: float) -> Read:
 
     def read(into: memoryview) -> int | None:
         nonlocal silence
-        count = child.read(into, Deadline(_WAIT))
+        count = child.read(into, Deadline(_POLL_INTERVAL))
         if count is not None:
             silence = Deadline(patience)
         elif silence.passed:
@@ -47,42 +47,42 @@ def cancelable_read(child: Child, patience: float) -> Read:
 
 
 @contextmanager
-def running(command: Command, given: Child | bytes | None = None) -> Iterator[Child]:
+def start_git(command: Command, given: ChildProcess | bytes | None = None) -> Iterator[ChildProcess]:
     """Run git.
 
     Raises:
         PlatformError: at the end, if git failed.
     """
-    with Child(command, given=given, complains=True) as child:
+    with ChildProcess(command, input_source=given, capture_stderr=True) as child:
         yield child
-        status = child.wait(Deadline(_PATIENCE))
+        status = child.wait(Deadline(_TIMEOUT))
     if status:
-        raise PlatformError(f"git: {child.complaint.removeprefix('fatal: ') or 'failed'}", native=status)
+        raise PlatformError(f"git: {child.error_line.removeprefix('fatal: ') or 'failed'}", native=status)
 
 
-def output_of(*arguments: str, repository: str | None = None, given: bytes | None = None) -> Steps[bytes]:
+def read_git_output(*arguments: str, repository: str | None = None, given: bytes | None = None) -> Steps[bytes]:
     """The output of git.
 
     Raises:
         PlatformError: git failed.
     """
     printed = bytearray()
-    with running(git(*arguments, repository=repository), given) as child:
-        yield from collect(child, printed)
+    with start_git(git(*arguments, repository=repository), given) as child:
+        yield from collect_output(child, printed)
     return bytes(printed)
 
 
-def collect(child: Child, into: bytearray) -> Steps[None]:
-    read = reader(child)
+def collect_output(child: ChildProcess, into: bytearray) -> Steps[None]:
+    read = make_pipe_reader(child)
     chunk = memoryview(bytearray(1 << 16))
     while (count := read(chunk)) != 0:
         into += chunk[: count or 0]
         yield
 
 
-def reader(child: Child) -> Read:
-    read_some = cancelable_read(child, _PATIENCE)
-    room = child.widen(_PIPE)
+def make_pipe_reader(child: ChildProcess) -> ReadInto:
+    read_some = cancelable_read(child, _TIMEOUT)
+    room = child.enlarge_pipe(_PIPE)
 
     def read(into: memoryview) -> int | None:
         count = read_some(into)

@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ..flow import Flow
-from ..flow.progress import OnProgress, ignore
+from ..flow.progress import OnProgress, ignore_progress
 from ..ledger import keys, leaks, signing
 from ..ledger.fingerprints import Fingerprints
 from ..model.shell import quote_argument
-from .document import document
-from .finding import NOT_STORES, SEEN_BY_OTHERS, words_of
-from .scan import Report, Scope, scan, scan_with
+from .document import build_document
+from .finding import NOT_STORES, SEEN_BY_OTHERS, format_entry_arguments
+from .scan import ScanReport, Scope, scan, scan_with_key
 from .sealing import FORMAT, seal
 from .stored_values import CONFIGURATION_ONLY
 
@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from ..operations import Operations
 
 
-def prove(operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore) -> Flow[dict[str, Any]]:
+def prove(
+    operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore_progress
+) -> Flow[dict[str, Any]]:
     """Scan, seal the report with the store's key, and sign it with another, which are created if there are none.
 
     Args:
@@ -38,27 +40,27 @@ def prove(operations: Operations, scope: Scope, version: str, on_progress: OnPro
     try:
         signer = yield from signing.obtain(operations)
         try:
-            report = yield from scan_with(Fingerprints(seals.key()), operations, scope, on_progress)
-            replaced = yield from _replaced(operations, scope)
-            return seal(seals, signer, _described(operations.name, scope, report, version, replaced))
+            report = yield from scan_with_key(Fingerprints(seals.key()), operations, scope, on_progress)
+            replaced = yield from _list_replaced_leaks(operations, scope)
+            return seal(seals, signer, _build_report(operations.name, scope, report, version, replaced))
         finally:
             signer.wipe()
     finally:
         seals.wipe()
 
 
-def review(
-    operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore
+def build_unsealed_report(
+    operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore_progress
 ) -> Flow[dict[str, Any]]:
     """Make the same report with neither seal nor signature.  Writes nothing.
 
     .. versionadded:: 1.4
     """
     report = yield from scan(operations, scope, on_progress)
-    return _described(operations.name, scope, report, version, (yield from _replaced(operations, scope)))
+    return _build_report(operations.name, scope, report, version, (yield from _list_replaced_leaks(operations, scope)))
 
 
-def rehearse(operations: Operations) -> Flow[bool]:
+def check_sealing(operations: Operations) -> Flow[bool]:
     """Refuse what sealing a report would refuse; returns whether the store has both keys by now.
 
     .. versionadded:: 1.4
@@ -73,31 +75,31 @@ def rehearse(operations: Operations) -> Flow[bool]:
     return there
 
 
-def _replaced(operations: Operations, scope: Scope) -> Flow[list[dict[str, Any]]]:
+def _list_replaced_leaks(operations: Operations, scope: Scope) -> Flow[list[dict[str, Any]]]:
     """The entries that others may have seen, and that have had a different value since."""
     return [
         {
             **leak.ref._asdict(),
             "where": leak.where,
-            "found": _moment(leak.found),
-            "changed": _moment(leak.changed),
+            "found": _format_time(leak.found),
+            "changed": _format_time(leak.changed),
             "revoked": leak.is_revoked,
         }
-        for leak in (yield from leaks.known(operations))
+        for leak in (yield from leaks.list_leaks(operations))
         if not leak.is_open and scope.service in (None, leak.ref.service)
     ]
 
 
-def _moment(moment: datetime | None) -> str | None:
+def _format_time(moment: datetime | None) -> str | None:
     return None if moment is None else moment.isoformat(timespec="seconds")
 
 
-def _described(
-    store: str, scope: Scope, report: Report, version: str, replaced: Sequence[Mapping[str, Any]]
+def _build_report(
+    store: str, scope: Scope, report: ScanReport, version: str, replaced: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
     from platform import machine, node, release, system
 
-    scanned = document(report)
+    scanned = build_document(report)
     places = scope.places - {place for place in ("process", "journal") if not report.searched.get(place)}
     return {
         "format": FORMAT.number,
@@ -107,17 +109,17 @@ def _described(
         "system": f"{system()} {release()} {machine()}",
         "store": store,
         "paths": report.said[: len(scope.paths)],
-        "plan": _plan(scope._replace(places=places, exclude=report.said[len(scope.paths) :])),
+        "plan": _describe_scope(scope._replace(places=places, exclude=report.said[len(scope.paths) :])),
         "entries": [ref._asdict() for ref in report.searched_for],
         "clean": report.is_clean,
         "complete": _is_complete(report),
         "scan": scanned,
-        "remains": remains(scanned["found"]),
+        "remains": list_remaining_steps(scanned["found"]),
         "replaced": replaced,
     }
 
 
-def _plan(scope: Scope) -> dict[str, Any]:
+def _describe_scope(scope: Scope) -> dict[str, Any]:
     since = scope.limits.since
     return {
         "places": sorted(scope.places),
@@ -134,13 +136,13 @@ def _plan(scope: Scope) -> dict[str, Any]:
     }
 
 
-def _is_complete(report: Report) -> bool:
+def _is_complete(report: ScanReport) -> bool:
     """Whether everything was searched, for every value that is a secret, and nothing was left out by choice either."""
     left_out = [left for left in report.left_out if left.why != CONFIGURATION_ONLY]
     return bool(report.values) and not (report.skipped or report.excluded or left_out or report.earlier)
 
 
-def remains(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def list_remaining_steps(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """The remaining steps for each entry: rotate what others may have seen, revoke old values, and remove the rest."""
     steps: dict[tuple[str, str, str, bool, bool], dict[str, Any]] = {}
     for finding in found:
@@ -157,7 +159,7 @@ def remains(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
                 step["revoke"].append(finding["revoke"])
     for (service, name, source, replaced, revoked), step in steps.items():
         if name and not revoked and source not in NOT_STORES:
-            entry = words_of(service, name) + (source and f" --store {quote_argument(source)}")
+            entry = format_entry_arguments(service, name) + (source and f" --store {quote_argument(source)}")
             leaked = f"factorywager rotate {entry} --leaked" if step["rotate"] else f"factorywager set {entry}"
             step["command"] = f"factorywager revoke {entry}" if replaced else leaked
     return list(steps.values())

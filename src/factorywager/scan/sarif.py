@@ -11,7 +11,7 @@ from .document import describe_entry, describe_reason
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 
 
-def sarif(version: str, home: str, scanned: Mapping[str, Any], status: int, result: str) -> dict[str, Any]:
+def build_sarif(version: str, home: str, scanned: Mapping[str, Any], status: int, result: str) -> dict[str, Any]:
     """The document of ``scan --sarif``.
 
     Args:
@@ -44,7 +44,10 @@ def sarif(version: str, home: str, scanned: Mapping[str, Any], status: int, resu
                         "exitCodeDescription": result,
                         "toolExecutionNotifications": [
                             *(
-                                {"level": "warning", "message": {"text": f"not searched for: {_left_out(each)}"}}
+                                {
+                                    "level": "warning",
+                                    "message": {"text": f"not searched for: {_describe_skipped(each)}"},
+                                }
                                 for each in scanned["left_out"]
                             ),
                             *(
@@ -75,7 +78,7 @@ def _rule(finding: Mapping[str, Any]) -> dict[str, Any]:
     return rule
 
 
-def _left_out(entry: Mapping[str, Any]) -> str:
+def _describe_skipped(entry: Mapping[str, Any]) -> str:
     what = "a previous version of " if entry["replaced"] else ""
     return f"{what}{describe_entry(entry)} ({describe_reason(entry['why'])})"
 

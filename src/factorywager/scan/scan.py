@@ -11,38 +11,38 @@ from time import perf_counter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..flow import Flow
-from ..flow.pieces import Steps, in_pieces
-from ..flow.progress import OnProgress, Progress, ignore
+from ..flow.pieces import Steps, run_in_slices
+from ..flow.progress import OnProgress, Progress, ignore_progress
 from ..ledger import keys
-from ..ledger.fingerprints import SHOWN, Fingerprints
+from ..ledger.fingerprints import SHOWN_DIGITS, Fingerprints
 from ..model import Ref
 from ..model.home import user_home
 from ..transports.files.reading import STDIN
-from .archives import Archives
+from .archives import ArchiveSearch
 from .baseline import Baseline
-from .exclusions import GITS, OURS, CommittedRules, ScanRules
-from .exposure import exposed, in_history
-from .files import FileSearch, Limits
-from .finding import Excluded, Finding, Findings, Skipped, Unsearched
-from .git_changes import Stage, Staged, search_stage, staged_now
-from .live import exists_here, search_journal, search_processes
+from .exclusions import FWIGNORE, GITIGNORE, CommittedRules, ScanRules
+from .exposure import add_exposure, add_git_exposure
+from .files import FileLimits, FileSearch
+from .finding import ExclusionCount, Finding, Findings, SkippedPath, UnsearchedPath
+from .git_changes import GitChanges, StagedFiles, read_staged, search_stage
+from .live import is_place_available, search_journal, search_processes
 from .names import mask_names
 from .other_values import OtherValues
 from .places import known_places
-from .program_output import output_of
-from .repository import Repository
+from .program_output import read_git_output
+from .repository import RepositorySearch
 from .scanner import Scanner
 from .searcher import Searcher
-from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, Gathered, SkippedEntry, gather
-from .unpacking import Bounds
+from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, SkippedEntry, gather_values
+from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
     from ..operations import Operations
-    from .unknown import Detector
+    from .unknown import SecretDetector
 
 # Places that need no path.
-ELSEWHERE: Final = ("history", "editor", "log", "trash", "process", "journal")
-PLACES: Final = ("git", "archive", *ELSEWHERE)
+PATHLESS_PLACES: Final = ("history", "editor", "log", "trash", "process", "journal")
+PLACES: Final = ("git", "archive", *PATHLESS_PLACES)
 
 
 class Scope(NamedTuple):
@@ -72,7 +72,7 @@ class Scope(NamedTuple):
     places: frozenset[str] = frozenset(("git", "archive"))
     demanded: frozenset[str] = frozenset()
     staged: bool = False
-    stage: Stage | None = None
+    stage: GitChanges | None = None
     unknown: bool = False
     service: str | None = None
     only: Sequence[str] = ()
@@ -80,8 +80,8 @@ class Scope(NamedTuple):
     exclude: Sequence[str] = ()
     fwignore: bool = True
     gitignore: bool = False
-    limits: Limits = Limits()
-    bounds: Bounds = Bounds()
+    limits: FileLimits = FileLimits()
+    bounds: UnpackLimits = UnpackLimits()
     baseline: Baseline | None = None
     earlier: bool = False
     match_name: Callable[[str, Ref], bool] = lambda pattern, ref: fnmatchcase(ref.name, pattern)
@@ -93,7 +93,7 @@ class Scope(NamedTuple):
         return [path if path == STDIN else str(Path(path).absolute()) for path in self.paths]
 
 
-class Report(NamedTuple):
+class ScanReport(NamedTuple):
     """The result of a scan.
 
     Attributes:
@@ -112,7 +112,7 @@ class Report(NamedTuple):
     """
 
     findings: list[Finding]
-    skipped: list[Skipped]
+    skipped: list[SkippedPath]
     left_out: list[SkippedEntry]
     values: int
     searched: dict[str, int]
@@ -121,8 +121,8 @@ class Report(NamedTuple):
     accepted: int
     locked: bool
     key_id: str | None
-    unsearched: list[Unsearched]
-    excluded: list[Excluded]
+    unsearched: list[UnsearchedPath]
+    excluded: list[ExclusionCount]
     said: list[str]
     searched_for: list[Ref]
     earlier: int = 0
@@ -160,11 +160,11 @@ class Report(NamedTuple):
         return [left for left in self.left_out if left.why.startswith(UNREADABLE)]
 
 
-def scan(operations: Operations, scope: Scope, on_progress: OnProgress = ignore) -> Flow[Report]:
+def scan(operations: Operations, scope: Scope, on_progress: OnProgress = ignore_progress) -> Flow[ScanReport]:
     """Search for every value in scope.  Writes nothing.
 
     Fingerprints and identities are made with the store's key if it has one, else with a key of this run; but then a
-    stored value's identity is `identity.keyless`.
+    stored value's identity is `identity.make_keyless_id`.
 
     Args:
         on_progress: called some twenty times a second; ``done`` counts the searched targets.
@@ -177,20 +177,22 @@ def scan(operations: Operations, scope: Scope, on_progress: OnProgress = ignore)
     .. versionchanged:: 1.4
         A flow, which asyncio can run and cancel.
     """
-    return (yield from scan_with((yield from keys.find(operations)), operations, scope, on_progress))
+    return (yield from scan_with_key((yield from keys.find(operations)), operations, scope, on_progress))
 
 
-def scan_to_accept(operations: Operations, scope: Scope, on_progress: OnProgress = ignore) -> Flow[Report]:
+def scan_for_baseline(
+    operations: Operations, scope: Scope, on_progress: OnProgress = ignore_progress
+) -> Flow[ScanReport]:
     """Scan for a baseline: create the store's key if there is none, so that later scans recognize the findings.
 
     .. versionadded:: 1.4
     """
-    return (yield from scan_with((yield from keys.obtain(operations)), operations, scope, on_progress))
+    return (yield from scan_with_key((yield from keys.obtain(operations)), operations, scope, on_progress))
 
 
-def scan_with(
-    fingerprints: Fingerprints | None, operations: Operations, scope: Scope, on_progress: OnProgress = ignore
-) -> Flow[Report]:
+def scan_with_key(
+    fingerprints: Fingerprints | None, operations: Operations, scope: Scope, on_progress: OnProgress = ignore_progress
+) -> Flow[ScanReport]:
     """Scan with a key that was read before.
 
     Args:
@@ -202,30 +204,30 @@ def scan_with(
     if fingerprints is not None and scope.baseline is not None and not scope.baseline.has_key:
         fingerprints.wipe()
         fingerprints = None  # the baseline is from before there was a key
-    key_id = None if fingerprints is None else fingerprints.of("key", b"")[:SHOWN]
+    key_id = None if fingerprints is None else fingerprints.of("key", b"")[:SHOWN_DIGITS]
     fingerprints = fingerprints or Fingerprints()
     try:
         if scope.baseline is not None:
             scope.baseline.check(fingerprints, key_id)
         if scope.staged:  # before anything is read: an ordinary merge or an empty commit may stage nothing
-            scope = scope._replace(stage=(yield from in_pieces(staged_now(), lambda: None)))
-        if scope.stage == Staged({}):
-            return _nothing(key_id, perf_counter() - began)
+            scope = scope._replace(stage=(yield from run_in_slices(read_staged(), lambda: None)))
+        if scope.stage == StagedFiles({}):
+            return _empty_report(key_id, perf_counter() - began)
         others = OtherValues()
         if scope.add_others is not None:
             yield from scope.add_others(scope, others)
-        gathered = yield from gather(operations, scope, others)
+        gathered = yield from gather_values(operations, scope, others)
         findings = Findings(frozenset() if scope.baseline is None else scope.baseline.identities)
         for source in gathered.unsearched:
             findings.fail(*source)
-        locked = yield from in_pieces(
+        locked = yield from run_in_slices(
             _search(scope, gathered, fingerprints, findings, has_key=key_id is not None),
             lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
         )
     finally:
         fingerprints.wipe()
-    return Report(
-        findings.listed(),
+    return ScanReport(
+        findings.list_findings(),
         findings.skipped,
         gathered.left_out,
         len(gathered.values),
@@ -237,7 +239,7 @@ def scan_with(
         key_id,
         findings.unsearched,
         findings.excluded(),
-        findings.said,
+        findings.masked_inputs,
         sorted({ref for stored in gathered.values for ref in stored.refs}),
         gathered.earlier,
         needs_values=not scope.unknown,
@@ -245,13 +247,13 @@ def scan_with(
     )
 
 
-def _nothing(key_id: str | None, seconds: float) -> Report:
+def _empty_report(key_id: str | None, seconds: float) -> ScanReport:
     """The report of a search without a target: no value was read."""
-    return Report([], [], [], 0, {}, 0, seconds, 0, True, key_id, [], [], [], [], needs_values=False)
+    return ScanReport([], [], [], 0, {}, 0, seconds, 0, True, key_id, [], [], [], [], needs_values=False)
 
 
 def _search(
-    scope: Scope, gathered: Gathered, fingerprints: Fingerprints, findings: Findings, *, has_key: bool
+    scope: Scope, gathered: SearchValues, fingerprints: Fingerprints, findings: Findings, *, has_key: bool
 ) -> Steps[bool]:
     """Search everything in scope, and wipe the values at the end.
 
@@ -273,8 +275,8 @@ def _search(
                     yield from search_stage(scope.stage, scanner, findings, scope.exclude, fwignore=scope.fwignore)
                 else:
                     yield from _search_places(scope, scanner, findings)
-                findings.found = exposed(findings.found)
-                findings.said = yield from mask_names(scanner, findings, [*scope.begins, *scope.exclude])
+                findings.found = add_exposure(findings.found)
+                findings.masked_inputs = yield from mask_names(scanner, findings, [*scope.begins, *scope.exclude])
             finally:
                 scanner.close()
         finally:
@@ -284,15 +286,15 @@ def _search(
     return searcher.locked
 
 
-def _detector() -> Detector:
-    from .unknown import Detector  # its expressions are for this search only
+def _detector() -> SecretDetector:
+    from .unknown import SecretDetector  # its expressions are for this search only
 
-    return Detector()
+    return SecretDetector()
 
 
 def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[None]:
-    rule_files = [name for name, followed in ((OURS, scope.fwignore), (GITS, scope.gitignore)) if followed]
-    archives = Archives(scanner, findings, scope.bounds) if "archive" in scope.places else None
+    rule_files = [name for name, followed in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore)) if followed]
+    archives = ArchiveSearch(scanner, findings, scope.bounds) if "archive" in scope.places else None
     files = FileSearch(scanner, findings, scope.limits, ScanRules(scope.exclude, rule_files, findings), archives)
     if scope.limits.since is not None:
         findings.limit(scope.limits.option)
@@ -302,7 +304,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
     findings.is_named = False
     for place, paths in _known_places().items():
         if place in scope.places:
-            findings.searching = _IN_WORDS[place]
+            findings.searching = _PLACE_LABELS[place]
             yield from files.search(paths, place, asked=False)
     findings.is_named = True
     if "git" in scope.demanded and not files.repositories:
@@ -312,39 +314,39 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
             findings.searching = f"the git history of {directory}"
             findings.is_named = directory in named_repositories
             first = len(findings.found)
-            output = partial(output_of, repository=directory)
+            output = partial(read_git_output, repository=directory)
             rules = CommittedRules(("HEAD",), output, findings, fwignore=scope.fwignore)
-            yield from Repository(directory, scanner, findings, archives, rules).search(scope.limits.since)
-            findings.found[first:] = yield from in_history(directory, findings.found[first:])
+            yield from RepositorySearch(directory, scanner, findings, archives, rules).search(scope.limits.since)
+            findings.found[first:] = yield from add_git_exposure(directory, findings.found[first:])
     findings.is_named = False
     if _is_available("process", scope, findings):
         findings.searching = "processes"
         yield from search_processes(scanner, findings)
-        _demand("process", scope, findings)
+        _fail_if_unsearched("process", scope, findings)
     if _is_available("journal", scope, findings):
         findings.searching = "the systemd journal"
         yield from search_journal(scanner, findings, scope.limits.since)
-        _demand("journal", scope, findings)
+        _fail_if_unsearched("journal", scope, findings)
 
 
 def _is_available(place: str, scope: Scope, findings: Findings) -> bool:
     """Whether to search a place. One that this system lacks is no gap, unless it was asked for by its name."""
     if place not in scope.places:
         return False
-    if exists_here(place):
+    if is_place_available(place):
         return True
     if place in scope.demanded:
         findings.fail(place, "not available on this system")
     return False
 
 
-def _demand(place: str, scope: Scope, findings: Findings) -> None:
+def _fail_if_unsearched(place: str, scope: Scope, findings: Findings) -> None:
     """Report a place that was asked for by its name, and not searched at all, as a failure."""
     if place in scope.demanded and not findings.searched[place]:
         findings.fail(place, "could not be read")
 
 
-_IN_WORDS: Final = {"history": "histories", "editor": "editor backups", "log": "logs", "trash": "the trash"}
+_PLACE_LABELS: Final = {"history": "histories", "editor": "editor backups", "log": "logs", "trash": "the trash"}
 
 
 def _known_places() -> dict[str, list[str]]:

@@ -8,38 +8,38 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from ..detection.tokens import known_in
+from ..detection.tokens import identify_token_in_buffer
 from ..flow.pieces import Steps
-from ..ledger.fingerprints import SHOWN
+from ..ledger.fingerprints import SHOWN_DIGITS
 from ..matching.forms import LINE
 from .copies import UNKNOWN, Hit
-from .finding import MOST_LISTED, Finding, Findings, Location, ScanTarget
-from .identity import Identities, keyless
+from .finding import MAX_LISTED, Finding, Findings, HitLocation, ScanTarget
+from .identity import CanonicalPaths, make_keyless_id
 from .installed_files import InstalledFiles
 from .locator import FileLocator, Locator, Window
 from .places import place_of
 
 if TYPE_CHECKING:
-    from ..detection.private_keys import PrivateKey
+    from ..detection.private_keys import DetectedKey
     from ..ledger.fingerprints import Fingerprints
     from ..model import Ref
-    from .earlier_baseline import EarlierFindings
+    from .earlier_baseline import LegacyFindings
     from .searcher import Searcher
     from .stored_values import StoredValue
-    from .unknown import Detector
+    from .unknown import SecretDetector
 
-_SIZE: Final = 4 << 20  # bytes of the buffer, besides what is kept from one filling to the next
+_BUFFER_SIZE: Final = 4 << 20  # bytes of the buffer, besides what is kept from one filling to the next
 
-_MOST_ALIKE: Final = 2 * MOST_LISTED  # copies of a value in one target that are looked at one by one
-_MOST_OVERLAPPING: Final = 16  # stored values in one place that are compared with a suspicion
+_MAX_IDENTICAL_COPIES: Final = 2 * MAX_LISTED  # copies of a value in one target that are looked at one by one
+_MAX_OVERLAPPING: Final = 16  # stored values in one place that are compared with a suspicion
 _NEXT_LINE: Final = 256  # bytes; with less between them, two lines of a key belong to one copy
 _PROTECTIONS: Final = {"none": "", "passphrase": " with a passphrase", "hardware": " backed by hardware"}
 _REVOKE_PROTECTED: Final = "This file alone is not enough to use the key. If it was published, replace the key pair."
-_MOST_REMEMBERED: Final = 10_000  # identities; a file has few, and each may have thousands of findings
+_MAX_CACHED_IDS: Final = 10_000  # identities; a file has few, and each may have thousands of findings
 
 # Fills the buffer from its beginning, as `io.RawIOBase.readinto` does, and returns the number of bytes: 0 at the end,
 # ``None`` if there are none yet.
-Read = Callable[[memoryview], int | None]
+ReadInto = Callable[[memoryview], int | None]
 
 
 class Scanner:
@@ -51,7 +51,7 @@ class Scanner:
 
     Attributes:
         window: shared by everything that reads a target; nothing is kept in it between two targets.
-        enclosing: the targets in the last stream that may have packed data within their text.
+        with_embedded_data: the targets in the last stream that may have packed data within their text.
     """
 
     def __init__(
@@ -60,16 +60,16 @@ class Scanner:
         values: list[StoredValue],
         fingerprints: Fingerprints,
         findings: Findings,
-        detector: Detector | None = None,
-        earlier: EarlierFindings | None = None,
+        detector: SecretDetector | None = None,
+        earlier: LegacyFindings | None = None,
         *,
         has_key: bool = True,
     ) -> None:
         self.findings = findings
         self._reach = max(searcher.reach, 0 if detector is None else detector.reach)
-        self.window = Window(_SIZE + 2 * self._reach)
+        self.window = Window(_BUFFER_SIZE + 2 * self._reach)
         self._view = memoryview(self.window.buffer)
-        self.enclosing: list[ScanTarget] = []
+        self.with_embedded_data: list[ScanTarget] = []
         self._searcher = searcher
         self._values = values
         first: dict[tuple[Ref, ...], int] = {}
@@ -79,14 +79,14 @@ class Scanner:
         self._earlier = earlier
         self._has_key = has_key
         self._installed = InstalledFiles(findings)
-        self._identities = Identities()
+        self._identities = CanonicalPaths()
         self._remembered: dict[tuple[str, str, str], str] = {}  # the identities of what was found last
         self._known: dict[int, tuple[str, str | None]] = {}  # by `Hit.stored`: the fingerprint, and how it is revoked
 
     def search(self, target: ScanTarget, size: int) -> None:
         """Search a target that is in the first ``size`` bytes of the buffer as a whole."""
         self.findings.bytes += size
-        self.enclosing = []
+        self.with_embedded_data = []
         with self._view[:size] as data:
             hits = self._hits(data, 0, size, is_one=True)
         if hits or self._searcher.packed:
@@ -94,9 +94,9 @@ class Scanner:
             locator = FileLocator(target)
             locator.advance(self.window)
             self._report(locator, hits, {})
-            self._note_packed(locator)
+            self._note_embedded(locator)
 
-    def stream(self, locator: Locator, read: Read, filled: int = 0) -> Steps[None]:
+    def stream(self, locator: Locator, read: ReadInto, filled: int = 0) -> Steps[None]:
         """Search a stream that begins with the first ``filled`` bytes of the buffer and goes on with what is read."""
         window = self.window
         window.begin(filled)
@@ -105,7 +105,7 @@ class Scanner:
         ends: dict[int, tuple[int, bool]] = {}
         ended = False
         self.findings.bytes += filled
-        self.enclosing = []
+        self.with_embedded_data = []
         while not ended:
             while window.filled < len(window.buffer):
                 with self._view[window.filled :] as rest:
@@ -124,7 +124,7 @@ class Scanner:
             with self._view[: window.filled] as data:
                 hits = self._hits(data, done, upto, is_one=locator.is_one)
             self._report(locator, hits, ends)
-            self._note_packed(locator)
+            self._note_embedded(locator)
             locator.forget(window, keep)
             window.forget(keep)
             done = upto - keep
@@ -132,20 +132,20 @@ class Scanner:
 
     def _hits(self, data: memoryview, after: int, upto: int, *, is_one: bool) -> list[Hit]:
         if self._detector is None:
-            return self._searcher.search(data, after, upto, _MOST_ALIKE if is_one else None)
+            return self._searcher.search(data, after, upto, _MAX_IDENTICAL_COPIES if is_one else None)
         return self._searcher.search(data, after, upto) + self._detector.search(data, after, upto)
 
-    def _note_packed(self, locator: Locator) -> None:
+    def _note_embedded(self, locator: Locator) -> None:
         for end in self._searcher.packed:
             location = locator.locate(self.window, Hit(UNKNOWN, "", end - 1, end))  # none in binary data
-            if location is not None and location.target not in self.enclosing:
-                self.enclosing.append(location.target)
+            if location is not None and location.target not in self.with_embedded_data:
+                self.with_embedded_data.append(location.target)
 
     def _report(self, locator: Locator, hits: list[Hit], ends: dict[int, tuple[int, bool]]) -> None:
         # identities of findings that are listed often enough, by target if need be
         unlisted: dict[tuple[int, str, ScanTarget | None], str] = {}
         more: Counter[str] = Counter()
-        for hit in self._distinct(hits, ends):
+        for hit in self._drop_overlaps(hits, ends):
             identity = unlisted.get((hit.stored, hit.kind, None))
             if identity is None:
                 location = locator.locate(self.window, hit)
@@ -170,7 +170,7 @@ class Scanner:
             if times:
                 self.findings.count(identity, times)
 
-    def _distinct(self, hits: list[Hit], ends: dict[int, tuple[int, bool]]) -> Iterator[Hit]:
+    def _drop_overlaps(self, hits: list[Hit], ends: dict[int, tuple[int, bool]]) -> Iterator[Hit]:
         """Drop overlapping hits of one entry, except the first.  A stored value wins over a mere suspicion.
 
         Args:
@@ -196,7 +196,7 @@ class Scanner:
             ends[entry] = end, hit.kind == LINE
             yield hit
 
-    def _finding(self, hit: Hit, location: Location) -> Finding:
+    def _finding(self, hit: Hit, location: HitLocation) -> Finding:
         target = location.target
         if target.place == "file":
             target = target._replace(place=place_of(target.path))
@@ -233,19 +233,19 @@ class Scanner:
             is_replaced=is_replaced,
         )
 
-    def _inspect_key(self, hit: Hit) -> PrivateKey | None:
+    def _inspect_key(self, hit: Hit) -> DetectedKey | None:
         if not hit.is_unknown or hit.kind not in ("private key", "PuTTY private key"):
             return None
-        from ..detection.private_keys import LONGEST_KEY, inspect_key
+        from ..detection.private_keys import MAX_KEY_SIZE, inspect_key
 
-        return inspect_key(self._view[hit.begin : min(hit.begin + LONGEST_KEY, self.window.filled)].tobytes(), 0)
+        return inspect_key(self._view[hit.begin : min(hit.begin + MAX_KEY_SIZE, self.window.filled)].tobytes(), 0)
 
-    def _was_accepted(self, earlier: EarlierFindings, hit: Hit, where: str) -> bool:
+    def _was_accepted(self, earlier: LegacyFindings, hit: Hit, where: str) -> bool:
         if hit.is_unknown:
             with self._view[hit.begin : hit.end] as value:
-                return earlier.have(self._fingerprints, value, None, where)
+                return earlier.contains(self._fingerprints, value, None, where)
         with self._values[hit.stored].value.bytes as value:
-            return earlier.have(self._fingerprints, value, hit.kind, where)
+            return earlier.contains(self._fingerprints, value, hit.kind, where)
 
     def is_accepted_in(self, finding: Finding, path: str) -> bool:
         """Whether the baseline holds a finding in git's history as one in the file that had this path."""
@@ -261,10 +261,10 @@ class Scanner:
         if stored is not None and not self._has_key:
             refs, _, modified, _, _, members, *_ = self._values[stored]
             if modified is not None:
-                return keyless(refs[0], members[0] if members else "", modified, kind, where)
+                return make_keyless_id(refs[0], members[0] if members else "", modified, kind, where)
         identity = self._remembered.get((fingerprint, kind, where))
         if identity is None:
-            if len(self._remembered) >= _MOST_REMEMBERED:
+            if len(self._remembered) >= _MAX_CACHED_IDS:
                 self._remembered.clear()
             identity = self._fingerprint("finding", fingerprint.encode(), kind.encode(), os.fsencode(where))
             self._remembered[fingerprint, kind, where] = identity
@@ -273,12 +273,12 @@ class Scanner:
     def _known_value(self, stored: int) -> tuple[str, str | None]:
         if stored not in self._known:
             with self._values[stored].value.bytes as view:
-                token = known_in(view)
+                token = identify_token_in_buffer(view)
                 self._known[stored] = (self._fingerprint("value", view), None if token is None else token.revoke)
         return self._known[stored]
 
     def _fingerprint(self, kind: str, *parts: bytes | memoryview) -> str:
-        return self._fingerprints.of(kind, *parts)[:SHOWN]
+        return self._fingerprints.of(kind, *parts)[:SHOWN_DIGITS]
 
     def close(self) -> None:
         """Zero the buffer."""
@@ -296,4 +296,4 @@ def _is_original(stored: StoredValue, target: ScanTarget) -> bool:
 def _overlaps(spans: list[tuple[int, int]], begin: int, end: int) -> bool:
     """Whether one of the last spans that begin before ``end`` reaches beyond ``begin``."""
     upto = bisect_left(spans, (end, 0))
-    return any(known_end > begin for _, known_end in spans[max(0, upto - _MOST_OVERLAPPING) : upto])
+    return any(known_end > begin for _, known_end in spans[max(0, upto - _MAX_OVERLAPPING) : upto])

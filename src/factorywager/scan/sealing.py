@@ -25,23 +25,23 @@ from ..ledger.fingerprints import Fingerprints
 from ..model import Ref
 from ..model.ref import SCAN
 from ..model.stored_format import StoredFormat
-from ..transports.files.descriptor import Failures
-from ..transports.files.reading import FileKind, named, reading_named
+from ..transports.files.descriptor import FileErrors
+from ..transports.files.reading import FileKind, describe_path, read_user_file_flow
 
 if TYPE_CHECKING:
-    from ..ledger.signing import PublicKey, Signer
+    from ..ledger.signing import Signer, VerifyingKey
     from ..operations import Operations
 
 # 1 has neither `plan` nor `excluded`; 2 names neither the host nor the entries
 FORMAT: Final = StoredFormat("the report", 3)
-_SEALED_AS_A_PAGE: Final = 2  # the first format whose pages have a seal
-_SIGNED: Final = 3  # the first format with signatures
+_FIRST_PAGE_SEAL_FORMAT: Final = 2  # the first format whose pages have a seal
+_FIRST_SIGNED_FORMAT: Final = 3  # the first format with signatures
 
-_FIRST_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
+_LEGACY_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
 
 _HINT: Final = "pass a report created by `fw prove`"
-_REPORT: Final = FileKind("a report", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
-_PATIENCE: Final = 60.0  # seconds, if it is a pipe
+_REPORT: Final = FileKind("a report", 64 << 20, FileErrors(hints={NotFoundError: _HINT}), _HINT)
+_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 _LINE: Final = rb"%b([0-9a-f]{16}) ([0-9a-f]{128})%b\n?\Z"
 _TEXT_SIGNATURE: Final = re.compile(rb"\n" + _LINE % (b"signature ", b""))
@@ -53,7 +53,7 @@ class ReportSignature(NamedTuple):
     """A signature, and the bytes that it covers.
 
     Attributes:
-        signer: the `PublicKey.id` that it names.
+        signer: the `VerifyingKey.id` that it names.
     """
 
     signer: str
@@ -81,9 +81,9 @@ class SealedReport(NamedTuple):
     page_seal: str = ""
 
     @property
-    def is_page_open(self) -> bool:
+    def is_page_unsealed(self) -> bool:
         """Whether this is a page of format 1: only the report inside is sealed, and not what the page shows."""
-        return self.page is not None and self.report is not None and self.report["format"] < _SEALED_AS_A_PAGE
+        return self.page is not None and self.report is not None and self.report["format"] < _FIRST_PAGE_SEAL_FORMAT
 
 
 def seal(seals: Fingerprints, signer: Signer, body: Mapping[str, Any]) -> dict[str, Any]:
@@ -94,11 +94,11 @@ def seal(seals: Fingerprints, signer: Signer, body: Mapping[str, Any]) -> dict[s
     return sealed
 
 
-def sealed_page(operations: Operations, report: Mapping[str, Any], shown: Callable[[str], str]) -> Flow[str]:
+def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable[[str], str]) -> Flow[str]:
     """A sealed report as an HTML page, which is sealed and signed as a whole.
 
     Args:
-        shown: see `page.html`.
+        shown: see `page.render_html`.
 
     .. versionadded:: 1.4
     """
@@ -117,7 +117,7 @@ def sealed_page(operations: Operations, report: Mapping[str, Any], shown: Callab
         seals.wipe()
 
 
-def signed_text(operations: Operations, text: str) -> Flow[str | None]:
+def sign_text(operations: Operations, text: str) -> Flow[str | None]:
     """A text with a signature as its last line; ``None`` if the store has no key for it.  Writes nothing.
 
     .. versionadded:: 1.4
@@ -131,7 +131,7 @@ def signed_text(operations: Operations, text: str) -> Flow[str | None]:
         signer.wipe()
 
 
-def verify_with(key: PublicKey, sealed: SealedReport) -> None:
+def verify_with(key: VerifyingKey, sealed: SealedReport) -> None:
     """Check the signatures of a report.  Needs no store.
 
     Raises:
@@ -163,7 +163,7 @@ def verify(operations: Operations, sealed: SealedReport) -> Flow[None]:
     """
     if sealed.report is not None:
         yield from _verify_seals(operations, sealed, sealed.report)
-    if sealed.report is None or sealed.report["format"] >= _SIGNED:
+    if sealed.report is None or sealed.report["format"] >= _FIRST_SIGNED_FORMAT:
         signer = yield from signing.find(operations)
         if signer is None:
             raise AuthenticationError(
@@ -177,9 +177,9 @@ def verify(operations: Operations, sealed: SealedReport) -> Flow[None]:
 
 
 def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[str, Any]) -> Flow[None]:
-    added = ("seal", "signature") if report["format"] >= _SIGNED else ("seal",)
+    added = ("seal", "signature") if report["format"] >= _FIRST_SIGNED_FORMAT else ("seal",)
     text = _canonical({name: value for name, value in report.items() if name not in added})
-    made = (yield from _first_seals(operations, text)) if report["format"] == 1 else []
+    made = (yield from _compute_legacy_seals(operations, text)) if report["format"] == 1 else []
     page_seal = None
     seals = yield from keys.find(operations)
     if seals is not None:
@@ -194,7 +194,7 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
         raise AuthenticationError(
             "the seal does not match", hint="the report was modified, or was sealed by a different store"
         )
-    if page_seal is not None and not sealed.is_page_open and not _equal(page_seal, sealed.page_seal):
+    if page_seal is not None and not sealed.is_page_unsealed and not _equal(page_seal, sealed.page_seal):
         raise AuthenticationError(
             "the page's seal does not match: the embedded report is authentic, but the visible text may have been "
             "modified",
@@ -202,11 +202,11 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
         )
 
 
-def _first_seals(operations: Operations, text: bytes) -> Flow[list[str]]:
+def _compute_legacy_seals(operations: Operations, text: bytes) -> Flow[list[str]]:
     """The seal that version 1.3 made; none if the store does not have its key."""
     import hmac
 
-    key = yield from operations.get(_FIRST_KEY)
+    key = yield from operations.get(_LEGACY_KEY)
     if key is None:
         return []
     with key.lease() as view:
@@ -227,12 +227,12 @@ def read(path: str) -> Flow[SealedReport]:
         CorruptError: the file is something else.
         UnavailableError: a later version made the report.
     """
-    deadline = Deadline(_PATIENCE)
-    raw = (yield from reading_named(path, _REPORT, deadline)).raw
-    return parsed(raw, named(path))
+    deadline = Deadline(_TIMEOUT)
+    raw = (yield from read_user_file_flow(path, _REPORT, deadline)).raw
+    return parse_report(raw, describe_path(path))
 
 
-def parsed(raw: bytes, name: str) -> SealedReport:
+def parse_report(raw: bytes, name: str) -> SealedReport:
     """The report in the bytes of a file.
 
     Raises:
@@ -243,23 +243,23 @@ def parsed(raw: bytes, name: str) -> SealedReport:
     """
     from json import loads
 
-    from .page import CARRIED, verdict
+    from .page import EMBEDDED_REPORT, verdict
 
     text = _TEXT_SIGNATURE.search(raw)
     if text is not None:
         of = raw[: text.start()]
         title = of.partition(b"\n")[0].decode("utf-8", "replace")
         return SealedReport(title, None, (ReportSignature(text[1].decode(), text[2].decode(), of),))
-    carried = CARRIED.search(raw)
+    carried = EMBEDDED_REPORT.search(raw)
     try:
-        report = loads(carried[1] if carried else raw, object_pairs_hook=_once)
+        report = loads(carried[1] if carried else raw, object_pairs_hook=_reject_duplicate_keys)
         if "seal" not in report or not isinstance(report["format"], int):
             raise ValueError
-        FORMAT._replace(what=name).checked(report["format"])
+        FORMAT._replace(what=name).check_version(report["format"])
         if not isinstance(report["scan"]["found"], list):
             raise ValueError
         title = f"{verdict(report)} - {report['made']}"
-        signatures = (_of_report(report),) if report["format"] >= _SIGNED else ()
+        signatures = (_extract_signature(report),) if report["format"] >= _FIRST_SIGNED_FORMAT else ()
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise CorruptError(
             f"{name}: not a sealed or signed `fw prove` report",
@@ -267,8 +267,8 @@ def parsed(raw: bytes, name: str) -> SealedReport:
             "first",
         ) from None
     if carried is not None:
-        return _page(title, report, signatures, raw)
-    if signatures and raw not in (printed := _printed(report), printed + b"\n"):
+        return _parse_page(title, report, signatures, raw)
+    if signatures and raw not in (printed := _format_json(report), printed + b"\n"):
         raise CorruptError(
             f"{name}: this report was reformatted (its whitespace or escapes changed)",
             hint="verify the file exactly as `fw prove --json` printed it",
@@ -276,7 +276,9 @@ def parsed(raw: bytes, name: str) -> SealedReport:
     return SealedReport(title, report, signatures)
 
 
-def _page(title: str, report: dict[str, Any], signatures: tuple[ReportSignature, ...], raw: bytes) -> SealedReport:
+def _parse_page(
+    title: str, report: dict[str, Any], signatures: tuple[ReportSignature, ...], raw: bytes
+) -> SealedReport:
     signed = _PAGE_SIGNATURE.search(raw)
     if signed is not None:
         raw = raw[: signed.start()]
@@ -288,12 +290,12 @@ def _page(title: str, report: dict[str, Any], signatures: tuple[ReportSignature,
     return SealedReport(title, report, signatures, page, page_seal)
 
 
-def _of_report(report: Mapping[str, Any]) -> ReportSignature:
+def _extract_signature(report: Mapping[str, Any]) -> ReportSignature:
     body = {name: value for name, value in report.items() if name != "signature"}
     return ReportSignature(str(report.get("signer")), str(report.get("signature")), _canonical(body))
 
 
-def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _reject_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """An object whose names are all different: of two equal ones, a person reads the first and a program the last."""
     made = dict(pairs)
     if len(made) != len(pairs):
@@ -307,7 +309,7 @@ def _canonical(body: Mapping[str, Any]) -> bytes:
     return dumps(body, sort_keys=True, separators=(",", ":")).encode()
 
 
-def _printed(report: Mapping[str, Any]) -> bytes:
+def _format_json(report: Mapping[str, Any]) -> bytes:
     """The report as ``--json`` prints it."""
     from json import dumps
 

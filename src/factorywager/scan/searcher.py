@@ -15,26 +15,26 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..matching.anchors import HEADS, Piece, anchors, heads, is_unbroken, literal
-from ..matching.comparison import CONTEXT, SPREAD, whole
-from ..matching.forms import Form, Manner, forms
+from ..matching.anchors import HEADS, SearchPattern, escape_literal, iter_anchors, iter_heads, survives_line_breaks
+from ..matching.comparison import CONTEXT, MAX_EXPANSION, match_form
+from ..matching.forms import EncodedForm, MatchMode, iter_forms
 from ..matching.notations import PLAIN
 from ..model.locked import LockedBuffer
-from .copies import Copies, Hit
-from .enclosed import BEGINNINGS, BEGINS
-from .vectorscan import compiled
+from .copies import Hit, IdenticalCopies
+from .enclosed import EMBEDDED_MARKERS, EMBEDDED_START
+from .vectorscan import compile_patterns
 
 if TYPE_CHECKING:
     from .stored_values import StoredValue
 
 
-_LOOKED_UP: Final = 1 << 16  # bytes
+_CHUNK_SIZE: Final = 1 << 16  # bytes
 # Quoted-printable breaks lines anywhere, at 76 characters at most (RFC 2045, 6.7), and programs there at 72 or later.
 # A form may stand across such a break.
 _SOFT_BREAK: Final = re.compile(rb"=[ \t]*\r?\n")
 
 
-class Candidates:
+class CandidateFilter:
     """Picks the values that a small input may contain, by the first bytes (heads) of their encoded forms.
 
     Making the engine ready for 10,000 values takes half a minute, and a commit changes a few hundred lines.  So with
@@ -42,7 +42,7 @@ class Candidates:
     which the data holds a head are searched for.  The findings are the same.
 
     Args:
-        heads: for each value, the heads of its forms (`anchors.heads`).
+        heads: for each value, the heads of its forms (`iter_anchors.iter_heads`).
     """
 
     def __init__(self, heads: Iterable[Iterable[bytes]]) -> None:
@@ -62,8 +62,8 @@ class Candidates:
         found = set(self._always)
         text = bytes(data).lower()
         for each in {text, _SOFT_BREAK.sub(b"", text)}:
-            for begin in range(0, len(each), _LOOKED_UP):
-                end = min(len(each), begin + _LOOKED_UP)
+            for begin in range(0, len(each), _CHUNK_SIZE):
+                end = min(len(each), begin + _CHUNK_SIZE)
                 for size in HEADS:
                     for head in {each[at : at + size] for at in range(begin, end)} & self._by_head.keys():
                         found.add(self._by_head[head])
@@ -71,14 +71,16 @@ class Candidates:
         return sorted(found)
 
 
-_LONGEST: Final = 8192  # bytes of a form that are compared: those around its middle, if it is longer
-_FEW: Final = 50  # values for which the engine is made ready at once: 50 ms
-_LITTLE: Final = 500  # bytes for each value that are looked at; beyond, making everything ready takes less time
-_MOST_LITTLE: Final = 2 << 20  # bytes for all values
+_MAX_FORM_SIZE: Final = 8192  # bytes of a form that are compared: those around its middle, if it is longer
+_EAGER_COMPILE_LIMIT: Final = 50  # values for which the engine is made ready at once: 50 ms
+_FILTER_BYTES_PER_VALUE: Final = (
+    500  # bytes for each value that are looked at; beyond, making everything ready takes less time
+)
+_MAX_FILTER_BYTES: Final = 2 << 20  # bytes for all values
 # While the engine is made ready, a value needs 120 KB, of which little is left.  So many values are made ready in up to
 # three portions, which takes less time, and each one is searched for by itself, which takes more.
-_PORTION: Final = 350
-_PORTIONS: Final = 3
+_BATCH_SIZE: Final = 350
+_MAX_BATCHES: Final = 3
 
 # The same for the engine.
 _BREAK: Final = r"=[ \t]?\r?\n"
@@ -86,9 +88,11 @@ _SHORTEST_LINE: Final = 40  # bytes; code has lines that end with =, but mostly 
 
 # Beside something as short as `_BREAK` the engine searches for few pieces at four fifths of its speed, so that a search
 # of its own takes less time; beside many pieces it takes more.
-_MANY: Final = 10_000  # pieces; a value has some 35
+_MANY_PIECES: Final = 10_000  # pieces; a value has some 35
 
-_WAYS: Final = 8  # in which one value is written in one file; a program that chose among more would be slower to search
+_MAX_ENCODINGS: Final = (
+    8  # in which one value is written in one file; a program that chose among more would be slower to search
+)
 
 
 class _Form(NamedTuple):
@@ -100,7 +104,7 @@ class _Form(NamedTuple):
 
     kind: str
     span: slice
-    manner: Manner
+    manner: MatchMode
 
 
 class _Anchor(NamedTuple):
@@ -130,17 +134,17 @@ class Searcher:
     def __init__(self, values: Sequence[StoredValue]) -> None:
         self._values = values
         # base64 of UTF-16 is the longest form
-        self._longest = min(_LONGEST, max((3 * _size(stored) + 8 for stored in values), default=0))
-        self.reach = SPREAD * self._longest + CONTEXT
+        self._longest = min(_MAX_FORM_SIZE, max((3 * _size(stored) + 8 for stored in values), default=0))
+        self.reach = MAX_EXPANSION * self._longest + CONTEXT
         self.locked = True
         self.packed: list[int] = []
-        self._whole: list[tuple[int, _Prepared]] = []  # with the index of the first value of each portion
-        self._candidates: Candidates | None = None
-        self._left = min(_MOST_LITTLE, _LITTLE * len(values))
-        if len(values) <= _FEW:
-            self._prepare()
+        self._whole: list[tuple[int, _CompiledValues]] = []  # with the index of the first value of each portion
+        self._candidates: CandidateFilter | None = None
+        self._left = min(_MAX_FILTER_BYTES, _FILTER_BYTES_PER_VALUE * len(values))
+        if len(values) <= _EAGER_COMPILE_LIMIT:
+            self._compile_all()
         else:
-            compiled(["x"])  # fails if there is no engine
+            compile_patterns(["x"])  # fails if there is no engine
 
     def search(
         self, data: bytearray | bytes | memoryview, after: int = 0, upto: int | None = None, most: int | None = None
@@ -153,8 +157,8 @@ class Searcher:
         if not self._whole:
             self._left -= len(data)
             if self._left >= 0:
-                return self._search_little(data, after, upto, most)
-            self._prepare()
+                return self._search_filtered(data, after, upto, most)
+            self._compile_all()
         first = self._whole[0][1]
         if len(self._whole) == 1:
             hits = first.search(data, after, upto, most)
@@ -168,34 +172,34 @@ class Searcher:
         self.packed = first.packed
         return sorted(hits, key=_order)
 
-    def _prepare(self) -> None:
+    def _compile_all(self) -> None:
         """Make all values ready."""
         self._candidates = None
         count = len(self._values)
-        size = max(_PORTION, -(-count // _PORTIONS))
+        size = max(_BATCH_SIZE, -(-count // _MAX_BATCHES))
         for first in range(0, max(count, 1), size):
-            self._whole.append((first, self._prepared(self._values[first : first + size])))
+            self._whole.append((first, self._compile(self._values[first : first + size])))
 
-    def _search_little(
+    def _search_filtered(
         self, data: bytearray | bytes | memoryview, after: int, upto: int | None, most: int | None
     ) -> list[Hit]:
         if self._candidates is None:
-            self._candidates = Candidates(
-                (head for form in _forms(stored) for head in heads(form)) for stored in self._values
+            self._candidates = CandidateFilter(
+                (head for form in _forms(stored) for head in iter_heads(form)) for stored in self._values
             )
-        self.packed = [found.end() for found in BEGINS.finditer(data)]
+        self.packed = [found.end() for found in EMBEDDED_START.finditer(data)]
         chosen = self._candidates.within(data)
         if not chosen:
             return []
-        prepared = self._prepared([self._values[number] for number in chosen])
+        prepared = self._compile([self._values[number] for number in chosen])
         try:
             hits = prepared.search(data, after, upto, most)
         finally:
             prepared.wipe()
         return [hit._replace(stored=chosen[hit.stored]) for hit in hits]
 
-    def _prepared(self, values: Sequence[StoredValue]) -> _Prepared:
-        made = _Prepared(values, self._longest)
+    def _compile(self, values: Sequence[StoredValue]) -> _CompiledValues:
+        made = _CompiledValues(values, self._longest)
         self.locked = self.locked and made.locked
         return made
 
@@ -206,7 +210,7 @@ class Searcher:
             prepared.wipe()
 
 
-class _Prepared:
+class _CompiledValues:
     """A batch of values with all their encoded forms, and the compiled engine that finds them."""
 
     def __init__(self, values: Sequence[StoredValue], longest: int) -> None:
@@ -215,7 +219,7 @@ class _Prepared:
         # the bytes of a value serve several forms
         self._memory = LockedBuffer(sum(len(text) for known in found for text in {form.text for form in known}))
         self.locked = self._memory.locked
-        by_piece: dict[Piece, list[_Anchor]] = {}
+        by_piece: dict[SearchPattern, list[_Anchor]] = {}
         at = 0
         for number, known in enumerate(found):
             spans: dict[bytes, slice] = {}
@@ -226,23 +230,23 @@ class _Prepared:
                     at = span.stop
                     self._memory.view[span] = each.text
                 form = _Form(each.kind, span, each.manner)
-                for piece, until, behind in anchors(each):
+                for piece, until, behind in iter_anchors(each):
                     by_piece.setdefault(piece, []).append(_Anchor(number, behind, form, until))
         self._first_packed = len(by_piece)
-        self._anchors = [*by_piece.values(), *([] for _ in BEGINNINGS)]
+        self._anchors = [*by_piece.values(), *([] for _ in EMBEDDED_MARKERS)]
         self.packed: list[int] = []
         self._database: Any = None
         self._breaks: Any = None
-        expressions = [*(piece.expression for piece in by_piece), *map(literal, BEGINNINGS)]
-        in_either_case = [*(piece.either_case for piece in by_piece), *(False for _ in BEGINNINGS)]
-        if not all(is_unbroken(form) for known in found for form in known):
-            if len(expressions) < _MANY:
-                self._breaks = compiled([_BREAK])
+        expressions = [*(piece.expression for piece in by_piece), *map(escape_literal, EMBEDDED_MARKERS)]
+        in_either_case = [*(piece.either_case for piece in by_piece), *(False for _ in EMBEDDED_MARKERS)]
+        if not all(survives_line_breaks(form) for known in found for form in known):
+            if len(expressions) < _MANY_PIECES:
+                self._breaks = compile_patterns([_BREAK])
             else:
                 expressions.append(_BREAK)
                 in_either_case.append(False)
         del found, by_piece  # before the engine needs its memory
-        self._database = compiled(expressions, in_either_case)
+        self._database = compile_patterns(expressions, in_either_case)
         self._numbers: list[int] = []  # of the anchors that the engine reported last
         self._ends: list[int] = []  # where each of them ends
 
@@ -256,9 +260,9 @@ class _Prepared:
         self.packed = [end for number, end in zip(self._numbers, self._ends, strict=True) if number >= first]
         breaks: list[int] = []
         with memoryview(data) as view:
-            hits = self._confirmed(view, after, len(view) if upto is None else upto, breaks, most)
-            for begin, end in self._broken(view, breaks):
-                hits += self._joined(view[begin:end].tobytes(), begin)
+            hits = self._confirm_hits(view, after, len(view) if upto is None else upto, breaks, most)
+            for begin, end in self._find_wrapped_regions(view, breaks):
+                hits += self._search_unwrapped(view[begin:end].tobytes(), begin)
         return sorted(hits, key=_order)
 
     def _scan(self, data: bytearray | bytes | memoryview) -> None:
@@ -275,10 +279,10 @@ class _Prepared:
     def _note_break(self, _number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
         self._note(len(self._anchors), 0, end, 0, None)
 
-    def _confirmed(self, view: memoryview, after: int, upto: int, breaks: list[int], most: int | None) -> list[Hit]:
+    def _confirm_hits(self, view: memoryview, after: int, upto: int, breaks: list[int], most: int | None) -> list[Hit]:
         """The hits around the anchors that end after ``after`` and at ``upto`` at the latest."""
-        found: list[Copies] = []
-        by_anchor: dict[int, list[Copies]] = defaultdict(list)
+        found: list[IdenticalCopies] = []
+        by_anchor: dict[int, list[IdenticalCopies]] = defaultdict(list)
         ends: dict[int, int] = {}  # of the last copy of each value
         anchors, end_of_line = self._anchors, len(self._anchors)
         for number, end in zip(self._numbers, self._ends, strict=True):
@@ -299,18 +303,20 @@ class _Prepared:
                 else:
                     form = anchor.form
                     with self._memory.view[form.span] as text:
-                        place = whole(view, text, form.manner, anchor.until, at)
+                        place = match_form(view, text, form.manner, anchor.until, at)
                     if place is None:
                         continue
-                    escaped = place.notation != PLAIN and form.manner in (Manner.TEXT, Manner.WIDE)
-                    copies = Copies(view, stored, at, place.begin, place.end, place.notation if escaped else form.kind)
+                    escaped = place.notation != PLAIN and form.manner in (MatchMode.TEXT, MatchMode.WIDE)
+                    copies = IdenticalCopies(
+                        view, stored, at, place.begin, place.end, place.notation if escaped else form.kind
+                    )
                     found.append(copies)
-                    if len(ways) < _WAYS:
+                    if len(ways) < _MAX_ENCODINGS:
                         ways.append(copies)
                 ends[stored] = copies.end
         return [hit for copies in found for hit in copies.hits(most)]
 
-    def _broken(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
+    def _find_wrapped_regions(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
         """The parts of the data in which a value may stand across the end of a line of quoted-printable text."""
         reach = 2 * self._longest + CONTEXT
         begin = end = -1
@@ -326,7 +332,7 @@ class _Prepared:
         if begin >= 0:
             yield begin, end
 
-    def _joined(self, text: bytes, base: int) -> Iterator[Hit]:
+    def _search_unwrapped(self, text: bytes, base: int) -> Iterator[Hit]:
         """The values that stand across the ends of lines, with their positions in the data."""
         cuts = []  # positions in the joined text
         sizes = [0]  # the bytes that were cut out before the first one, and up to each
@@ -335,7 +341,7 @@ class _Prepared:
             cuts.append(found.end() - sizes[-1])
         with memoryview(_SOFT_BREAK.sub(b"", text)) as view:
             self._scan(view)
-            hits = self._confirmed(view, 0, len(view), [], None)
+            hits = self._confirm_hits(view, 0, len(view), [], None)
         for hit in hits:
             before, after = sizes[bisect_right(cuts, hit.begin)], sizes[bisect_left(cuts, hit.end)]
             if before != after:
@@ -356,12 +362,12 @@ def _size(stored: StoredValue) -> int:
         return len(view)
 
 
-def _forms(stored: StoredValue) -> Iterator[Form]:
+def _forms(stored: StoredValue) -> Iterator[EncodedForm]:
     with stored.value.bytes as view:
         value = view.tobytes()
-    for form in forms(value):
-        if len(form.text) <= _LONGEST:
+    for form in iter_forms(value):
+        if len(form.text) <= _MAX_FORM_SIZE:
             yield form
         else:
             middle = len(form.text) // 2
-            yield form._replace(text=form.text[middle - _LONGEST // 2 : middle + _LONGEST // 2])
+            yield form._replace(text=form.text[middle - _MAX_FORM_SIZE // 2 : middle + _MAX_FORM_SIZE // 2])

@@ -8,22 +8,22 @@ from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.common_words import LONGEST, is_ordinary
-from ..detection.names import named
+from ..detection.common_words import MAX_ORDINARY_LENGTH, is_ordinary
+from ..detection.names import classify_name
 from ..detection.tokens import find_all
 from ..errors import BestPracticeWarning, CanceledError, FactoryWagerError, NotFoundError, StoreError, warn
 from ..flow import Flow
 from ..ledger import leaks
-from ..matching.parts import parts
+from ..matching.parts import find_secret_parts
 from ..model import Info, Ref, Secret
 from ..model.ref import describe_store
 from ..model.standard_names import DATABASE
 from ..model.suggestions import suggest_name
 from ..operations import earlier_values
-from ..operations.earlier_values import EarlierValue
+from ..operations.earlier_values import PreviousVersion
 from ..operations.follow import follow
-from ..stores.provider import is_alone
-from .finding import NOT_STORES, Unsearched
+from ..stores.provider import is_user_store
+from .finding import NOT_STORES, UnsearchedPath
 from .other_values import OtherStore, OtherValues, describe_failure
 
 if TYPE_CHECKING:
@@ -41,10 +41,10 @@ PROTECTED: Final = "protected"
 FROM_COMMAND: Final = "comes from a command"
 FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
 
-SHORTEST: Final = 6  # characters; shorter values occur everywhere by chance
+MIN_VALUE_LENGTH: Final = 6  # characters; shorter values occur everywhere by chance
 
 # Earlier values that are searched for unless the user asks for all.  Each takes memory, and time to prepare.
-_MOST_EARLIER: Final = 1000
+_MAX_PREVIOUS_VERSIONS: Final = 1000
 
 # Entries in the guide that are no secrets: a host name occurs in many files and is not a secret.
 CONFIGURATION: Final = frozenset(DATABASE) - {"db-password"}
@@ -55,7 +55,7 @@ class StoredValue(NamedTuple):
 
     Attributes:
         refs: the entries, in order.
-        value: wiped by `Gathered.wipe`.
+        value: wiped by `SearchValues.wipe`.
         modified: when the first entry was last changed; ``None`` if the store does not know.
         is_replaced: whether it is an earlier value, and no entry has it any more.
         is_revoked: whether it is an earlier value that is not valid any more.
@@ -96,7 +96,7 @@ class SkippedEntry(NamedTuple):
     source: str = ""
 
 
-class Gathered(NamedTuple):
+class SearchValues(NamedTuple):
     """The values to search for, and the entries that are skipped.
 
     Attributes:
@@ -107,7 +107,7 @@ class Gathered(NamedTuple):
     values: list[StoredValue]
     left_out: list[SkippedEntry]
     earlier: int = 0
-    unsearched: Sequence[Unsearched] = ()
+    unsearched: Sequence[UnsearchedPath] = ()
 
     def wipe(self) -> None:
         """Zero every value."""
@@ -115,7 +115,7 @@ class Gathered(NamedTuple):
             stored.value.wipe()
 
 
-def gather(operations: Operations, scope: Scope, others: OtherValues) -> Flow[Gathered]:
+def gather_values(operations: Operations, scope: Scope, others: OtherValues) -> Flow[SearchValues]:
     """Read every value in scope, and the earlier values that may still be valid.
 
     An entry that cannot be read costs only itself, and so does a store other than the one in use.  The program's own
@@ -124,24 +124,24 @@ def gather(operations: Operations, scope: Scope, others: OtherValues) -> Flow[Ga
     Raises:
         NotFoundError: a pattern of ``only`` matches no name, so that less would be searched for than was asked.
     """
-    gathering = _Gathering(operations, scope, others)
+    gathering = _ValueGatherer(operations, scope, others)
     try:
         return (yield from gathering.read_all())
     except BaseException:
-        Gathered([*gathering.values, *others.values], []).wipe()
+        SearchValues([*gathering.values, *others.values], []).wipe()
         raise
 
 
-class _Gathering:
+class _ValueGatherer:
     """The state of one `gather_values` call."""
 
     def __init__(self, operations: Operations, scope: Scope, others: OtherValues) -> None:
-        self.values = _Values()
+        self.values = _ValueSet()
         self._operations, self._scope, self._others = operations, scope, others
         self._left_out: list[SkippedEntry] = []
-        self._unsearched: list[Unsearched] = []
+        self._unsearched: list[UnsearchedPath] = []
 
-    def read_all(self) -> Flow[Gathered]:
+    def read_all(self) -> Flow[SearchValues]:
         scope, others = self._scope, self._others
         listed: list[tuple[OtherStore, dict[Ref, Info]]] = []
         for store in (OtherStore("", self._operations), *others.stores.values()):
@@ -156,7 +156,7 @@ class _Gathering:
         )
         for store, infos in listed:
             with self._note_failure(store):
-                yield from self._read_present(store, infos)
+                yield from self._read_current(store, infos)
         for stored in others.values:
             if self._select_entry(stored.refs[0]):
                 _add(stored, self.values, self._left_out)
@@ -167,9 +167,9 @@ class _Gathering:
         unasked: set[Ref] = set()
         for store, infos in listed:  # last, because a value that is still in use anywhere is not an earlier one
             with self._note_failure(store):
-                unasked |= yield from self._read_earlier(store, infos)
-        values = list(_identifiable(self.values, self._left_out, demanded=bool(scope.only)))
-        return Gathered(values, [*dict.fromkeys(self._left_out)], len(unasked), [*dict.fromkeys(self._unsearched)])
+                unasked |= yield from self._read_previous(store, infos)
+        values = list(_drop_unsearchable(self.values, self._left_out, demanded=bool(scope.only)))
+        return SearchValues(values, [*dict.fromkeys(self._left_out)], len(unasked), [*dict.fromkeys(self._unsearched)])
 
     @contextmanager
     def _note_failure(self, store: OtherStore) -> Iterator[None]:
@@ -179,11 +179,11 @@ class _Gathering:
             if not store.name or error.is_protected or isinstance(error, CanceledError):
                 raise
             why = describe_failure(error)
-            if is_alone(store.name):
+            if is_user_store(store.name):
                 why += f"; to search without it, add `--store {self._operations.name}`"
-            self._unsearched.append(Unsearched(describe_store(store.operations.name), why))
+            self._unsearched.append(UnsearchedPath(describe_store(store.operations.name), why))
 
-    def _read_present(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[None]:
+    def _read_current(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[None]:
         operations, wanted = store.operations, [ref for ref in sorted(infos) if self._select_entry(ref)]
         for service in dict.fromkeys(ref.service for ref in wanted):
             found = yield from operations.get_readable(service, [ref.name for ref in wanted if ref.service == service])
@@ -203,15 +203,15 @@ class _Gathering:
                 why = PROTECTED if problem.is_protected else f"{UNREADABLE}: {problem.message}"
                 self._left_out.append(SkippedEntry(Ref(service, name), why, is_secret=True))
 
-    def _read_earlier(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[set[Ref]]:
+    def _read_previous(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[set[Ref]]:
         """Return the entries that may have had further values."""
         operations, earlier = store.operations, self._scope.earlier
-        known = yield from leaks.look(operations)
+        known = yield from leaks.read_leak_records(operations)
         refs = {ref for ref in (*infos, *(leak.ref for leak in known.leaks)) if self._explain_exclusion(ref) is None}
-        kept = yield from earlier_values.earlier(operations, refs, known, asks=earlier, revoked=earlier)
-        most, is_over = (None, None) if earlier else (_MOST_EARLIER, known.is_revoked)
-        readable = yield from _unlock_earlier(operations, kept.values, known, self._left_out, revoked=earlier)
-        unasked = kept.unasked | _add_earlier(readable, store.name, self.values, self._left_out, most, is_over)
+        kept = yield from earlier_values.find_previous_versions(operations, refs, known, asks=earlier, revoked=earlier)
+        most, is_over = (None, None) if earlier else (_MAX_PREVIOUS_VERSIONS, known.is_revoked)
+        readable = yield from _unlock_previous(operations, kept.values, known, self._left_out, revoked=earlier)
+        unasked = kept.unasked | _add_previous(readable, store.name, self.values, self._left_out, most, is_over)
         return unasked - {ref for ref, info in infos.items() if info.created and info.created == info.modified}
 
     def _select_entry(self, ref: Ref) -> bool:
@@ -255,7 +255,10 @@ class _Gathering:
 
 
 def _add(
-    stored: StoredValue, values: _Values, left_out: list[SkippedEntry], is_over: Callable[[Secret], bool] | None = None
+    stored: StoredValue,
+    values: _ValueSet,
+    left_out: list[SkippedEntry],
+    is_over: Callable[[Secret], bool] | None = None,
 ) -> None:
     """Add a value and the secrets within it, whose copies stand elsewhere by themselves.
 
@@ -264,7 +267,7 @@ def _add(
     """
     with stored.value.bytes as view:
         text = view.tobytes().decode("utf-8", "replace")
-    within = parts(text)
+    within = find_secret_parts(text)
     values.add(stored)
     inner = [(part.name, part.text) for part in within]
     if not within.is_certain:  # a list of tokens, with commas or spaces between them
@@ -280,14 +283,14 @@ def _add(
         left_out.append(SkippedEntry(stored.refs[0], TOO_LARGE, is_replaced=stored.is_replaced, is_secret=True))
 
 
-def _unlock_earlier(
+def _unlock_previous(
     operations: Operations,
-    kept: Iterable[EarlierValue],
-    known: leaks.KnownValues,
+    kept: Iterable[PreviousVersion],
+    known: leaks.LeakRecords,
     left_out: list[SkippedEntry],
     *,
     revoked: bool,
-) -> Flow[list[EarlierValue]]:
+) -> Flow[list[PreviousVersion]]:
     """Return the previous versions, with the protected ones decrypted or moved to ``left_out``."""
     found = []
     for each in kept:
@@ -309,10 +312,10 @@ def _unlock_earlier(
     return found
 
 
-def _add_earlier(
-    kept: Iterable[EarlierValue],
+def _add_previous(
+    kept: Iterable[PreviousVersion],
     source: str,
-    values: _Values,
+    values: _ValueSet,
     left_out: list[SkippedEntry],
     most: int | None,
     is_over: Callable[[Secret], bool] | None,
@@ -333,26 +336,28 @@ def _add_earlier(
     return left
 
 
-def _urgency(earlier: EarlierValue) -> tuple[bool, float]:
+def _urgency(earlier: PreviousVersion) -> tuple[bool, float]:
     written = None if earlier.version is None else earlier.version.written
     return earlier.leak is None, 0.0 if written is None else -written.timestamp()
 
 
-def _identifiable(
+def _drop_unsearchable(
     values: Iterable[StoredValue], left_out: list[SkippedEntry], *, demanded: bool
 ) -> Iterator[StoredValue]:
     """Leave out the values that occur everywhere by chance, and so cannot show where they come from."""
     for stored in values:
         text = _text(stored.value)
         why = None
-        if _characters(stored.value) < SHORTEST:
+        if _count_characters(stored.value) < MIN_VALUE_LENGTH:
             why = TOO_SHORT
         elif text is not None and not demanded and is_ordinary(text, _names(stored)):
             why = ORDINARY
         if why is None:
             yield stored
             continue
-        is_secret = not stored.is_replaced and (demanded or any(named(name, text or "") for name in _names(stored)))
+        is_secret = not stored.is_replaced and (
+            demanded or any(classify_name(name, text or "") for name in _names(stored))
+        )
         for ref, member in zip(stored.refs, stored.members or ("",) * len(stored.refs), strict=True):
             left_out.append(SkippedEntry(ref, why, member, stored.is_replaced, is_secret))
         stored.value.wipe()
@@ -367,10 +372,10 @@ def _names(stored: StoredValue) -> list[str]:
 def _text(value: Secret) -> str | None:
     """A value that is short enough to be a word."""
     with value.bytes as view:
-        return None if len(view) > LONGEST else view.tobytes().decode("utf-8", "replace")
+        return None if len(view) > MAX_ORDINARY_LENGTH else view.tobytes().decode("utf-8", "replace")
 
 
-class _Values:
+class _ValueSet:
     """Joins equal values, which it finds by a digest under a random key, instead of comparing each with each."""
 
     def __init__(self) -> None:
@@ -400,7 +405,7 @@ class _Values:
         return iter(self._found.values())
 
 
-def _characters(value: Secret) -> int:
+def _count_characters(value: Secret) -> int:
     """The number of code points between white space: of bytes that are not continuation bytes (UTF-8)."""
     with value.bytes as view:
         return sum(byte & 0xC0 != 0x80 for byte in view.tobytes().strip())

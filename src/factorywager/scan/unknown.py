@@ -13,21 +13,21 @@ from typing import TYPE_CHECKING, Final
 from ..detection.assignments import (
     NAMES,
     Assignment,
-    assignment,
-    behind,
-    ends_of_names,
+    extract_secret_name,
+    find_name_ends,
+    find_secret_after,
+    get_word_before,
     is_assigned,
-    may_be_behind,
-    name_in,
-    run_before,
+    may_precede_secret,
+    parse_assignment,
 )
-from ..detection.heuristics import UUID, Look, is_specimen, look
-from ..detection.known_positions import POSITIONS, in_positions
-from ..detection.names import named
+from ..detection.heuristics import UUID, Appearance, classify_value, is_sample
+from ..detection.known_positions import POSITIONS, find_in_positions
+from ..detection.names import classify_name
 from ..detection.private_keys import is_in_key
-from ..detection.tokens import HEADLESS, TOKENS, Token
+from ..detection.tokens import HEADLESS, TOKENS, TokenKind
 from .copies import UNKNOWN, Hit
-from .vectorscan import compiled
+from .vectorscan import compile_patterns
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 ASSIGNED: Final = "assigned to a secret's name"
 
 _AROUND: Final = 200  # bytes of a credential, beyond the sum of its pattern's limits
-_LONGEST: Final = 14_000  # bytes of a credential; a JSON Web Token is the longest
+_MAX_CREDENTIAL_SIZE: Final = 14_000  # bytes of a credential; a JSON Web Token is the longest
 
 # An example for each of `NAMES`, for the test of the engine.
 _EXAMPLES: Final = (b"my_Password_2:", b"GITHUB_PAT=")
@@ -77,16 +77,16 @@ _ORDER: Final = {
     name: at
     for at, name in enumerate([*(token.name for token in TOKENS), *(position.what for position in POSITIONS), ASSIGNED])
 }
-_RARE: Final = 4  # characters of a mark; with 3, 64 MB of source code held 25 times as many
+_MIN_RARE_MARK: Final = 4  # characters of a mark; with 3, 64 MB of source code held 25 times as many
 _ENDINGS: Final = frozenset(("ion_", "nfo_", "live_", "secret_"))  # marks with which other names end
 
-_MOST_NAMES: Final = 1 << 14
+_MAX_CACHED_NAMES: Final = 1 << 14
 _names: dict[bytes, str | None] = {}  # the names of secrets, by the run of characters that they end
-_looks: dict[int, Look] = {}  # by the hash of a text, since a text may be a secret
-_MOST_LOOKS: Final = 1 << 15
+_looks: dict[int, Appearance] = {}  # by the hash of a text, since a text may be a secret
+_MAX_CACHED_LOOKS: Final = 1 << 15
 
 
-class Detector:
+class SecretDetector:
     """Searches for possible secrets.
 
     Attributes:
@@ -96,12 +96,14 @@ class Detector:
         UnavailableError: the engine is not installed, or finds nothing on this processor.
     """
 
-    reach = 2 * _LONGEST
+    reach = 2 * _MAX_CREDENTIAL_SIZE
 
     def __init__(self) -> None:
         examples = {len(TOKENS) + number: text for number, text in enumerate(_EXAMPLES)}
         anchors = ["|".join(map(re.escape, position.marks)) for position in POSITIONS]
-        self._database = compiled([*(_for_the_engine(token) for token in TOKENS), *NAMES, *anchors], examples=examples)
+        self._database = compile_patterns(
+            [*(_to_engine_pattern(token) for token in TOKENS), *NAMES, *anchors], examples=examples
+        )
         self._shapes: list[tuple[int, int]] = []  # reported by the engine: the number of each token, and its end
         self._names: list[int] = []  # where names end
         self._positions: list[tuple[int, int]] = []  # as `_shapes`
@@ -113,9 +115,9 @@ class Detector:
         if not self._shapes and not self._names and not self._positions:
             return []
         text = bytes(data)
-        hits = set(_assigned(text, [end for end in self._names if after <= end < upto]))
-        hits.update(_shaped(text, [(number, end) for number, end in self._shapes if after < end <= upto]))
-        hits.update(_positioned(text, [(number, end) for number, end in self._positions if after < end <= upto]))
+        hits = set(_find_assigned(text, [end for end in self._names if after <= end < upto]))
+        hits.update(_find_by_shape(text, [(number, end) for number, end in self._shapes if after < end <= upto]))
+        hits.update(_find_by_position(text, [(number, end) for number, end in self._positions if after < end <= upto]))
         return sorted(hits, key=lambda hit: (hit.begin, hit.kind == ASSIGNED, -hit.end, _ORDER[hit.kind]))
 
     def _note(self, number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
@@ -127,37 +129,37 @@ class Detector:
             self._shapes.append((number, end))
 
 
-def secrets_in(data: bytes) -> Iterator[Hit]:
-    """Find the same as `Detector` without the engine: for data as small as a file of credentials.
+def find_possible_secrets(data: bytes) -> Iterator[Hit]:
+    """Find the same as `SecretDetector` without the engine: for data as small as a file of credentials.
 
     .. versionadded:: 1.4
     """
     for token in TOKENS:
         if any(mark.encode() in data for mark in token.marks):
-            yield from _credentials(data, token, 0, len(data))
-    yield from _assigned(data, ends_of_names(data))
-    yield from _positioned(data)
+            yield from _find_credentials(data, token, 0, len(data))
+    yield from _find_assigned(data, find_name_ends(data))
+    yield from _find_by_position(data)
 
 
-def _shaped(data: bytes, ends: Iterable[tuple[int, int]]) -> Iterator[Hit]:
+def _find_by_shape(data: bytes, ends: Iterable[tuple[int, int]]) -> Iterator[Hit]:
     """The credentials around the places where the engine found their shapes.  No word is searched twice for a kind."""
     searched: dict[int, int] = {}  # up to where, by number
     for number, end in ends:
         if end > searched.get(number, 0):
             token = TOKENS[number]
-            before = data[max(0, end - _longest(token)) : end].rsplit(None, 1)[-1]
-            after = _REST_OF_WORD.match(data, end, end + _longest(token))
+            before = data[max(0, end - _max_length(token)) : end].rsplit(None, 1)[-1]
+            after = _REST_OF_WORD.match(data, end, end + _max_length(token))
             searched[number] = upto = end if after is None else after.end()
-            yield from _credentials(data, token, max(0, end - len(before) - 1), upto)
+            yield from _find_credentials(data, token, max(0, end - len(before) - 1), upto)
 
 
-def _positioned(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[Hit]:
+def _find_by_position(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[Hit]:
     """The credentials in positions that hold one; without ``ends``, everything is searched."""
-    for what, begin, end in in_positions(data, ends):
+    for what, begin, end in find_in_positions(data, ends):
         yield Hit(UNKNOWN, what, begin, end)
 
 
-def _credentials(data: bytes, token: Token, begin: int, end: int) -> Iterator[Hit]:
+def _find_credentials(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[Hit]:
     """The credentials of one kind that begin in a part of the data."""
     is_bare = any(mark[0].isalnum() for mark in token.marks)  # so that encoded data may hold it by chance
     for found in _matches(data, token, begin, end):
@@ -167,12 +169,12 @@ def _credentials(data: bytes, token: Token, begin: int, end: int) -> Iterator[Hi
             yield Hit(UNKNOWN, token.name, *found.span(), token.revoke)
 
 
-def _matches(data: bytes, token: Token, begin: int, end: int) -> Iterator[re.Match[bytes]]:
+def _matches(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[re.Match[bytes]]:
     """The matches that begin in a part of the data."""
     expression, mark = _expression_of(token), token.marks[0].encode()
     if len(token.marks) > 1 or not token.pattern.replace("\\", "").startswith(token.marks[0]):
         is_whole = data[end : end + 1].isspace() and not _SPACES.search(token.pattern)
-        upto = end if is_whole else end + _longest(token)
+        upto = end if is_whole else end + _max_length(token)
         yield from (found for found in expression.finditer(data, begin, upto) if found.start() < end)
         return
     while (begin := data.find(mark, begin, end + len(mark) - 1)) >= 0:  # which takes a hundredth of the time
@@ -184,36 +186,36 @@ def _matches(data: bytes, token: Token, begin: int, end: int) -> Iterator[re.Mat
 
 
 @cache
-def _expression_of(token: Token) -> re.Pattern[bytes]:
+def _expression_of(token: TokenKind) -> re.Pattern[bytes]:
     return re.compile(token.expression.encode())
 
 
 @cache
-def _longest(token: Token) -> int:
+def _max_length(token: TokenKind) -> int:
     """More bytes than a credential of this kind has."""
     return _AROUND + sum(int(found[1]) for found in _LIMIT.finditer(token.pattern))
 
 
-def _assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
+def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
     """The secrets that are assigned to the names that end there."""
     for end in ends:
-        run = run_before(data, end)
+        run = get_word_before(data, end)
         if run not in _names:
-            if not is_assigned(data, end) and not may_be_behind(data, end):
+            if not is_assigned(data, end) and not may_precede_secret(data, end):
                 continue  # as most are; judging a name takes longer
-            name = name_in(run)
-            if len(_names) >= _MOST_NAMES:
+            name = extract_secret_name(run)
+            if len(_names) >= _MAX_CACHED_NAMES:
                 _names.clear()
-            _names[run] = name if name is not None and _is_telling(name) else None
+            _names[run] = name if name is not None and _is_secret_name(name) else None
         if (name := _names[run]) is not None:
-            each = assignment(data, name, end)
+            each = parse_assignment(data, name, end)
             if each is not None and _is_secret(each):
                 yield Hit(UNKNOWN, ASSIGNED, each.begin, each.end)
-            elif _is_sure(name) and (span := behind(name, data, end)) is not None:
+            elif _ends_in_secret_word(name) and (span := find_secret_after(name, data, end)) is not None:
                 yield Hit(UNKNOWN, ASSIGNED, *span)
 
 
-def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes], token: Token) -> bool:
+def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes], token: TokenKind) -> bool:
     """Whether what has a credential's shape is one, and not an example of it."""
     text = bytes(found[0]).decode("ascii", "replace")
     if token.name == "private key":
@@ -222,37 +224,37 @@ def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes],
         password = _URL_PASSWORD.search(text)
         if password is None or _PORT.match(password[1]) or _EXAMPLE_URL.match(found[0]):
             return False
-        return look(password[1]) > Look.NOTHING
+        return classify_value(password[1]) > Appearance.NOTHING
     if token.name == HEADLESS and b"-----BEGIN" in data[max(0, found.start() - 200) : found.start()]:
         return False  # its header was found
     after = bytes(data[found.end() : found.end() + 6])
     if _NAME_OF_FILE.match(after) or _CUT_OFF.match(after) or _NAME.fullmatch(found[0]):
         return False
-    return token.is_match(text) and not is_specimen(text)
+    return token.is_match(text) and not is_sample(text)
 
 
-def _look(text: str) -> Look:
-    """`look`, which works once for a text that follows names again and again."""
+def _cached_look(text: str) -> Appearance:
+    """`classify_value`, which works once for a text that follows names again and again."""
     key = hash(text)  # 64 bits, made with a secret key of this process
     if key not in _looks:
-        if len(_looks) >= _MOST_LOOKS:
+        if len(_looks) >= _MAX_CACHED_LOOKS:
             _looks.clear()
-        _looks[key] = look(text)
+        _looks[key] = classify_value(text)
     return _looks[key]
 
 
 def _is_secret(each: Assignment) -> bool:
-    if not _is_telling(each.name) or _is_named_alike(each) or _is_public(each):
+    if not _is_secret_name(each.name) or _echoes_name(each) or _is_public(each):
         return False
-    seen = _look(each.value)
+    seen = _cached_look(each.value)
     if not each.settled:
         is_other = each.value.startswith("-") or UUID.fullmatch(each.value) is not None
-        return seen is Look.RANDOM and _is_sure(each.name) and not is_other
-    if not _is_sure(each.name):
-        return seen >= Look.DRAWN and not _HEX.fullmatch(each.value)
+        return seen is Appearance.RANDOM and _ends_in_secret_word(each.name) and not is_other
+    if not _ends_in_secret_word(each.name):
+        return seen >= Appearance.DRAWN and not _HEX.fullmatch(each.value)
     if _PASSWORDS.search(each.name) is None:
-        return seen >= Look.PASSWORD and len(each.value) >= 8
-    return seen > Look.NOTHING
+        return seen >= Appearance.PASSWORD and len(each.value) >= 8
+    return seen > Appearance.NOTHING
 
 
 def _is_public(each: Assignment) -> bool:
@@ -262,7 +264,7 @@ def _is_public(each: Assignment) -> bool:
     )
 
 
-def _is_named_alike(each: Assignment) -> bool:
+def _echoes_name(each: Assignment) -> bool:
     """Whether the value is a part of the name, a variable or a type: ``private_key: x25519.X25519PrivateKey``."""
     if each.value.strip("-_").lower() in each.name.lower():
         return True
@@ -274,20 +276,20 @@ def _is_named_alike(each: Assignment) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def _is_sure(name: str) -> bool:
+def _ends_in_secret_word(name: str) -> bool:
     """Whether nothing stands behind the telling word, as in `TokenBoundCIDRs` or `secretFieldSelector`."""
-    return named(name, "0.0.0") is True
+    return classify_name(name, "0.0.0") is True
 
 
 @lru_cache(maxsize=4096)
-def _is_telling(name: str) -> bool:
+def _is_secret_name(name: str) -> bool:
     """Whether a name is that of a secret."""
-    return named(name, "x") is True and _NAMES_OF_FAKES.search(name) is None
+    return classify_name(name, "x") is True and _NAMES_OF_FAKES.search(name) is None
 
 
-def _for_the_engine(token: Token) -> str:
+def _to_engine_pattern(token: TokenKind) -> str:
     """The expression for the engine: the marks, for which it is soon ready; but the whole shape if they are common."""
-    if min(map(len, token.marks)) >= _RARE and _ENDINGS.isdisjoint(token.marks):
+    if min(map(len, token.marks)) >= _MIN_RARE_MARK and _ENDINGS.isdisjoint(token.marks):
         return "|".join(map(re.escape, token.marks))
     pattern = token.pattern
     for found in reversed(list(_REPEATED.finditer(pattern))):

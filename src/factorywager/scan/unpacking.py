@@ -14,10 +14,10 @@ import zlib
 from collections.abc import Callable, Iterator
 from typing import IO, Any, Final, NamedTuple
 
-LARGEST_HELD: Final = 64 << 20  # bytes; a zip is read from its end, so a nested one is held in memory
+MAX_IN_MEMORY: Final = 64 << 20  # bytes; a zip is read from its end, so a nested one is held in memory
 
 
-class Bounds(NamedTuple):
+class UnpackLimits(NamedTuple):
     """Limits for unpacking.
 
     Attributes:
@@ -31,7 +31,7 @@ class Bounds(NamedTuple):
     members: int = 100_000
 
 
-class TooMuch(Exception):  # noqa: N818 - not an error: a bomb, or just a large archive
+class LimitReached(Exception):  # noqa: N818 - not an error: a bomb, or just a large archive
     """An unpacking limit was reached; the message names it."""
 
 
@@ -65,14 +65,27 @@ _MAGIC: Final = {
 # Others that begin with the same byte as one of these.
 _OTHERS: Final = ((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"))
 _TAR_AT: Final = 257  # POSIX.1-2001 ustar: where "ustar" stands in the first header
-OPAQUE: Final = ("lz4", "lzip", "lzop", "mozLz4", "rpm", "cabinet", "squashfs")  # looking for them in git takes time
-DOUBTFUL: Final = ("zlib", "lzma")  # their beginnings are short
-LARGEST_END: Final = (1 << 16) + 22  # bytes of the record that ends a zip, with its comment (APPNOTE.TXT, 4.3.16)
+UNSUPPORTED_KINDS: Final = (
+    "lz4",
+    "lzip",
+    "lzop",
+    "mozLz4",
+    "rpm",
+    "cabinet",
+    "squashfs",
+)  # looking for them in git takes time
+WEAK_MAGIC_KINDS: Final = ("zlib", "lzma")  # their beginnings are short
+MAX_ZIP_TRAILER: Final = (1 << 16) + 22  # bytes of the record that ends a zip, with its comment (APPNOTE.TXT, 4.3.16)
 _EXECUTABLE: Final = (b"MZ", b"\x7fELF", b"#!")  # a zip may stand at the end of a program
 
 # For data in which archives may begin anywhere: a text, how many bytes of the archive are before it, and the kind.
-BEGINNINGS: Final = (
-    *((text, 0, kind) for kind, texts in _MAGIC.values() for text in texts if kind not in (*DOUBTFUL, *OPAQUE)),
+ARCHIVE_SIGNATURES: Final = (
+    *(
+        (text, 0, kind)
+        for kind, texts in _MAGIC.values()
+        for text in texts
+        if kind not in (*WEAK_MAGIC_KINDS, *UNSUPPORTED_KINDS)
+    ),
     *((text, 0, kind) for text, kind in _OTHERS if kind != "pack"),
     (b"ustar", _TAR_AT, "tar"),
 )
@@ -83,18 +96,18 @@ def may_end_as_zip(buffer: bytearray) -> bool:
     return buffer.startswith(_EXECUTABLE)
 
 
-def kind_of(buffer: bytearray, size: int, end: bytes = b"") -> str | None:
+def detect_archive(buffer: bytearray, size: int, end: bytes = b"") -> str | None:
     """The kind of archive that begins with the first ``size`` bytes of the buffer; ``None`` if it is not one.
 
     Args:
-        end: the last `LARGEST_END` bytes of a program that goes on behind the buffer.
+        end: the last `MAX_ZIP_TRAILER` bytes of a program that goes on behind the buffer.
     """
     if b"PK\5\6" in end:
         return "zip"
     known = _MAGIC.get(buffer[0])
     if known is not None and size > 4 and buffer.startswith(known[1]):
         return known[0]
-    if buffer.startswith(_EXECUTABLE) and buffer.rfind(b"PK\5\6", max(0, size - LARGEST_END), size) >= 0:
+    if buffer.startswith(_EXECUTABLE) and buffer.rfind(b"PK\5\6", max(0, size - MAX_ZIP_TRAILER), size) >= 0:
         return "zip"
     if known is not None:
         for text, kind in _OTHERS:
@@ -105,11 +118,11 @@ def kind_of(buffer: bytearray, size: int, end: bytes = b"") -> str | None:
 
 # --- decoders -------------------------------------------------------------------------------------
 
-_LARGEST_WINDOW: Final = 128 << 20  # bytes of memory that xz, lzma and zstd may ask for
-_AT_A_TIME: Final = 1 << 12  # bytes of packed data
+_MAX_WINDOW_SIZE: Final = 128 << 20  # bytes of memory that xz, lzma and zstd may ask for
+_CHUNK_SIZE: Final = 1 << 12  # bytes of packed data
 
 
-class Inflated:
+class ZlibDecompressor:
     """`zlib.decompressobj` with the interface of the other decoders; of damaged data, it gives out what is readable."""
 
     def __init__(self, window_bits: int) -> None:
@@ -137,12 +150,12 @@ class Inflated:
             out = self._made.decompress(data, max_length)
         except zlib.error:
             self.is_damaged = True
-            return _readable(before, data)[:max_length]
+            return _inflate_until_damage(before, data)[:max_length]
         self.needs_input = not self._made.unconsumed_tail and len(out) < max_length
         return out
 
 
-def _readable(made: Any, data: bytes) -> bytes:
+def _inflate_until_damage(made: Any, data: bytes) -> bytes:
     """The data before the damage, byte for byte, because a call that fails returns nothing."""
     out = bytearray()
     try:
@@ -153,7 +166,7 @@ def _readable(made: Any, data: bytes) -> bytes:
     return bytes(out)
 
 
-class Unpacked(io.RawIOBase):
+class DecompressingReader(io.RawIOBase):
     """A stream that decompresses another one.
 
     Args:
@@ -172,14 +185,14 @@ class Unpacked(io.RawIOBase):
     def readinto(self, into: Any) -> int:
         while True:
             if self._made.eof:
-                self._rest = (self._made.unused_data or self._raw.read(_AT_A_TIME)).lstrip(b"\0")
+                self._rest = (self._made.unused_data or self._raw.read(_CHUNK_SIZE)).lstrip(b"\0")
                 if not self._rest or not self._several:
                     return 0
                 self._made = self._make()
                 self._is_first = False
             data, self._rest = self._rest, b""
             if self._made.needs_input and not data:
-                data = self._raw.read(_AT_A_TIME)
+                data = self._raw.read(_CHUNK_SIZE)
                 if not data:
                     raise EOFError
             try:
@@ -193,14 +206,14 @@ class Unpacked(io.RawIOBase):
                 return len(out)
 
 
-class Zst(io.RawIOBase):
+class ZstdReader(io.RawIOBase):
     """zstandard's stream, which raises on damage what the standard library raises."""
 
     def __init__(self, raw: IO[bytes]) -> None:
         import zstandard
 
         self._error = zstandard.ZstdError
-        made = zstandard.ZstdDecompressor(max_window_size=_LARGEST_WINDOW)
+        made = zstandard.ZstdDecompressor(max_window_size=_MAX_WINDOW_SIZE)
         self._stream = made.stream_reader(raw, read_across_frames=True, closefd=False)
 
     def readinto(self, into: Any) -> int:
@@ -210,7 +223,7 @@ class Zst(io.RawIOBase):
             raise EOFError from None
 
 
-class Section(io.RawIOBase):
+class SectionReader(io.RawIOBase):
     """A part of a file, from its current position on."""
 
     def __init__(self, raw: IO[bytes], size: int) -> None:
@@ -229,7 +242,7 @@ class Section(io.RawIOBase):
             pass
 
 
-class Again:
+class ReplayReader:
     """A stream that returns some bytes that were already read, and then the rest."""
 
     def __init__(self, first: bytes, rest: Any) -> None:
@@ -246,12 +259,12 @@ class Again:
         return b"".join(parts)
 
 
-def xz() -> Any:
+def make_xz_decompressor() -> Any:
     """A decoder of xz, and of LZMA alone (its older format)."""
-    return lzma.LZMADecompressor(memlimit=_LARGEST_WINDOW)
+    return lzma.LZMADecompressor(memlimit=_MAX_WINDOW_SIZE)
 
 
-def of_zip_member(method: int, raw: IO[bytes]) -> Any:
+def open_zip_member(method: int, raw: IO[bytes]) -> Any:
     """A stream of what a member of a zip holds (APPNOTE.TXT, 4.4.5).
 
     Raises:
@@ -261,22 +274,22 @@ def of_zip_member(method: int, raw: IO[bytes]) -> Any:
     if method == 0:
         return raw
     if method == 8:
-        return Unpacked(raw, lambda: Inflated(-15), several=False)
+        return DecompressingReader(raw, lambda: ZlibDecompressor(-15), several=False)
     if method == 12:
-        return Unpacked(raw, bz2.BZ2Decompressor, several=False)
+        return DecompressingReader(raw, bz2.BZ2Decompressor, several=False)
     if method == 14:
         head = raw.read(9)  # two bytes of a version, two of a size, and that many of properties (APPNOTE.TXT, 5.8.8)
         if len(head) < 9 or head[2:4] != b"\5\0" or head[4] >= 225:
             raise EOFError
         window = int.from_bytes(head[5:9], "little")
-        if window > _LARGEST_WINDOW:
+        if window > _MAX_WINDOW_SIZE:
             raise MemoryError
         settings = {"id": lzma.FILTER_LZMA1, "dict_size": max(window, 4096), "lc": head[4] % 9,
                     "lp": head[4] // 9 % 5, "pb": head[4] // 45}  # fmt: skip
         made = lzma.LZMADecompressor(lzma.FORMAT_RAW, filters=[settings])
-        return Unpacked(raw, lambda: made, several=False)
+        return DecompressingReader(raw, lambda: made, several=False)
     if method in (20, 93):
-        return Zst(raw)
+        return ZstdReader(raw)
     raise NotImplementedError
 
 
@@ -287,7 +300,7 @@ _LONGEST_HEADER: Final = 1 << 20  # bytes of a bundle's; it names each branch an
 _KINDS: Final = {1: "commit", 2: "tree", 3: "blob", 4: "tag", 6: "delta", 7: "delta"}  # gitformat-pack(5)
 
 
-class Ahead:
+class LookaheadReader:
     """Reads a file in chunks into the buffer ``rest``, to which callers can return unused bytes."""
 
     def __init__(self, raw: IO[bytes]) -> None:
@@ -322,10 +335,10 @@ class Ahead:
         return taken
 
 
-class Piecewise(io.RawIOBase):
+class ChunkedDecoder(io.RawIOBase):
     """The base class of streams that decode data from a `LookaheadReader`, one chunk at a time."""
 
-    def __init__(self, ahead: Ahead) -> None:
+    def __init__(self, ahead: LookaheadReader) -> None:
         self._ahead = ahead
         self._data = b""  # not read yet
 
@@ -343,9 +356,9 @@ class Piecewise(io.RawIOBase):
 class ZlibStream(io.RawIOBase):
     """The zlib stream that begins here; what follows it is given back."""
 
-    def __init__(self, ahead: Ahead) -> None:
+    def __init__(self, ahead: LookaheadReader) -> None:
         self._ahead = ahead
-        self._made = Inflated(15)
+        self._made = ZlibDecompressor(15)
 
     def readinto(self, into: Any) -> int:
         while not self._made.eof:
@@ -367,14 +380,14 @@ class ZlibStream(io.RawIOBase):
         return 0
 
 
-def of_pack(raw: IO[bytes]) -> Iterator[tuple[str, ZlibStream]]:
+def iter_pack_objects(raw: IO[bytes]) -> Iterator[tuple[str, ZlibStream]]:
     """The objects of a pack of git, or of a bundle, with their kinds; of a delta, the bytes that it inserts.
 
     Raises:
         EOFError: it ends too early, as a pack that was being received does.
         ValueError: it is damaged.
     """
-    ahead = Ahead(raw)
+    ahead = LookaheadReader(raw)
     begin = ahead.take(12)
     if not begin.startswith(b"PACK"):  # a bundle's header ends with an empty line (gitformat-bundle(5))
         while b"\n\n" not in ahead.rest:

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ..errors import UnavailableError
-from ..model.installation import with_extra
+from ..model.installation import format_extra_hint
 
 # Matches that the engine has to find in `_sample`: (expression, whether it ignores case, match).  They are like those
 # of a search: literals of all lengths, hexadecimal digits, classes, and texts with NULs.
@@ -34,7 +34,7 @@ _LITERAL: Final = re.compile(r"(?:\\x[0-9a-f]{2})+")
 _tested = False  # whether the engine of this process passed
 
 
-def compiled(
+def compile_patterns(
     expressions: Sequence[str],
     in_either_case: Sequence[bool] | None = None,
     examples: Mapping[int, bytes] | None = None,
@@ -51,8 +51,8 @@ def compiled(
     try:
         import hyperscan
     except ImportError:
-        raise UnavailableError("scanning requires the hyperscan package", hint=with_extra("scan")) from None
-    _test(hyperscan)
+        raise UnavailableError("scanning requires the hyperscan package", hint=format_extra_hint("scan")) from None
+    _self_test(hyperscan)
     database = _database(hyperscan, expressions, in_either_case or [False] * len(expressions))
     _check(hyperscan, database, {**_literals(expressions), **(examples or {})})
     return database
@@ -65,7 +65,7 @@ def _database(hyperscan: Any, expressions: Sequence[str], in_either_case: Sequen
     return database
 
 
-def _test(hyperscan: Any) -> None:
+def _self_test(hyperscan: Any) -> None:
     """Compare what the engine reports with known positions, once in a process."""
     global _tested  # noqa: PLW0603 - a fact about this process
     if _tested:
@@ -73,8 +73,8 @@ def _test(hyperscan: Any) -> None:
     for size in _SIZES:
         expressions, in_either_case, text, expected = _sample(size)
         database = _database(hyperscan, expressions, in_either_case)
-        if _found(database, text) != expected:
-            raise _broken(hyperscan)
+        if _find_matches(database, text) != expected:
+            raise _self_test_error(hyperscan)
     _tested = True
 
 
@@ -110,13 +110,13 @@ def _check(hyperscan: Any, database: Any, examples: Mapping[int, bytes]) -> None
         text += b"\n" + example
         expected.add((number, len(text)))
     try:
-        if not expected <= _found(database, text):
-            raise _broken(hyperscan)
+        if not expected <= _find_matches(database, text):
+            raise _self_test_error(hyperscan)
     finally:
         text[:] = bytes(len(text))
 
 
-def _found(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
+def _find_matches(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
     """The matches that the engine reports: the index of each expression, and the end."""
     found: set[tuple[int, int]] = set()
 
@@ -127,9 +127,9 @@ def _found(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
     return found
 
 
-def _broken(hyperscan: Any) -> UnavailableError:
+def _self_test_error(hyperscan: Any) -> UnavailableError:
     version = getattr(hyperscan, "__version__", "(unknown version)")
     return UnavailableError(
         f"hyperscan {version} failed its self-test on this machine, so nothing was searched",
-        hint=f"versions before 0.9.1 miss matches on some CPUs; {with_extra('scan')}",
+        hint=f"versions before 0.9.1 miss matches on some CPUs; {format_extra_hint('scan')}",
     )

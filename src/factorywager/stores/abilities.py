@@ -13,7 +13,7 @@ from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.info import Change, Foreign, Info, Version
 from ..model.named_tuple import NamedTuple
-from ..model.ref import typed
+from ..model.ref import format_ref_arguments
 from .store import Options, Terms
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ class Lists(Protocol):
 class ReadsMany(Protocol):
     """Can read many secrets of a service in bulk. Names that are not found are omitted from the result.
 
-    Return a `Several` to also report individual secrets that are unreadable. An exception fails the whole read.
+    Return a `PartialValues` to also report individual secrets that are unreadable. An exception fails the whole read.
     """
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]: ...
@@ -370,7 +370,7 @@ def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
     """
     return NotFoundError(
         f"version {number} not found",
-        hint=f"run `fw history {typed(ref)}` to see the available versions",
+        hint=f"run `fw history {format_ref_arguments(ref)}` to see the available versions",
         store=store,
         service=ref.service,
         name=ref.name,

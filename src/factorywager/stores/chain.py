@@ -25,10 +25,10 @@ class TriedStore(NamedTuple):
     failure: StoreError | None
 
 
-def first(
+def find_first(
     places: Iterable[tuple[str, P]],
     ask: Callable[[P], Flow[T | None]],
-    passes_over: Callable[[StoreError], bool],
+    can_skip: Callable[[StoreError], bool],
     tried: list[TriedStore],
 ) -> Flow[tuple[str, T] | None]:
     """Return the name and result of the first store that has a result, or ``None``.
@@ -42,7 +42,7 @@ def first(
         try:
             answer = yield from ask(place)
         except StoreError as error:
-            if not passes_over(error):
+            if not can_skip(error):
                 raise
             tried.append(TriedStore(name, error))
             continue

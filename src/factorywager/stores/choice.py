@@ -15,7 +15,7 @@ from . import isolation
 from .store import Store, Terms
 
 
-class Choice(Protocol):
+class StoreChoice(Protocol):
     """Selects a store. `Operations` takes one, so it treats the default store and a named store alike.
 
     Attributes:
@@ -47,7 +47,7 @@ class Choice(Protocol):
         ...
 
 
-class Only:
+class FixedChoice:
     """A `StoreChoice` that always returns the same store."""
 
     def __init__(self, store: Store) -> None:
@@ -67,7 +67,7 @@ class Only:
         self.chosen.close()
 
 
-class Named:
+class LazyChoice:
     """A `StoreChoice` that resolves a store name, or the settings, on first use.
 
     Args:
@@ -76,15 +76,15 @@ class Named:
         choice: the real choice, if it already exists.
     """
 
-    def __init__(self, make: Callable[[], Choice], made: Choice | None = None) -> None:
+    def __init__(self, make: Callable[[], StoreChoice], choice: StoreChoice | None = None) -> None:
         self._make = make
-        self._made = made
+        self._choice = choice
 
     @property
     def chosen(self) -> Store | None:
         if (isolated := isolation.active()) is not None:
             return isolated
-        return None if self._made is None else self._made.chosen
+        return None if self._choice is None else self._choice.chosen
 
     def find_name(self, terms: Terms) -> str:
         try:
@@ -96,23 +96,23 @@ class Named:
         return (yield from self._resolve().choose(terms))
 
     def remember(self) -> None:
-        if self._made is not None and isolation.active() is None:
-            self._made.remember()
+        if self._choice is not None and isolation.active() is None:
+            self._choice.remember()
 
-    def _resolve(self) -> Choice:
+    def _resolve(self) -> StoreChoice:
         if (isolated := isolation.active()) is not None:
-            return Only(isolated)
-        made = self._made
-        if made is None:
+            return FixedChoice(isolated)
+        choice = self._choice
+        if choice is None:
             # Of several threads at once, one wins; the choices that the others made have opened nothing.
-            made = self._made = vars(self).setdefault("_first", self._make())
-        return made
+            choice = self._choice = vars(self).setdefault("_first", self._make())
+        return choice
 
     def close(self) -> None:
-        if self._made is not None:
-            self._made.close()
+        if self._choice is not None:
+            self._choice.close()
 
 
-def choice_of(store: Store | Choice) -> Choice:
+def as_choice(store: Store | StoreChoice) -> StoreChoice:
     """Wrap a store in a `FixedChoice`; return a choice unchanged."""
-    return store if hasattr(store, "choose") else Only(store)  # type: ignore[return-value]
+    return store if hasattr(store, "choose") else FixedChoice(store)  # type: ignore[return-value]

@@ -13,12 +13,12 @@ _DOPPLER: Final = re.compile(r"\$\{(?:[\w-]+\.)*[A-Z_][A-Z0-9_]*\}")
 _INFISICAL: Final = re.compile(r"\$\{([A-Za-z0-9_.@-]+(?: +[A-Za-z0-9_@-]+)*)\}")
 
 
-def refers_in_doppler(text: str) -> bool:
+def has_doppler_reference(text: str) -> bool:
     """Whether Doppler would return a different text for this one."""
     return _DOPPLER.search(text) is not None
 
 
-def references_of_infisical(text: str) -> list[str]:
+def find_infisical_references(text: str) -> list[str]:
     """The secrets that Infisical looks for when it is asked for this value.  Without a dot they are in its folder.
 
     A reference that it does not find stays unchanged.

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
 from ..flow import Flow, Lock, blocking, forks
-from ..model.home import default_home, plain_home
+from ..model.home import default_home, default_home_without_env
 from ..model.named_tuple import NamedTuple
 from ..model.settings import Settings
 from .provider import find_keyring_name, is_native
@@ -172,13 +172,13 @@ def format_default_command(store: str, settings: Settings) -> str:
 
 def describe_fallback(reason: str, settings: Settings) -> str:
     """Return the warning that the vault is used because there is no keyring."""
-    from .surroundings import here
+    from .surroundings import detect_host_environments
 
     text = (
         f"no system keyring is available ({reason}); using the encrypted vault in {default_home(settings)}. "
         "Set FACTORYWAGER_STORE=vault to hide this warning."
     )
-    place = next(iter(here()), None)
+    place = next(iter(detect_host_environments()), None)
     return f"{text} When running {place.where}, {place.advice}." if place is not None and place.advice else text
 
 
@@ -243,7 +243,7 @@ def _read_record(settings: Settings) -> str | None:
     from ..model.stored_format import StoredFormat
 
     if (number := word.partition(":")[0]).isdecimal():
-        StoredFormat(path, 1).checked(number)
+        StoredFormat(path, 1).check_version(number)
     raise CorruptError(
         f"{path} does not name a default store",
         hint=f"write '{find_keyring_name()}' or '{VAULT}' into it, or move {path} away to choose again",
@@ -252,22 +252,22 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from ..transports.files.private import create_whole, discard, make_directory, rehearse_directory
+    from ..transports.files.private import check_can_make_directory, create_atomically, discard, make_directory
 
     if not is_remembered(Settings({"flag": {"home": home}})):
-        rehearse_directory(home)  # first: an attempt to write would make the daemon give up on every command
+        check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
         make_directory(home)
         discard(f"{home}{os.sep}{_FILE}")
-        create_whole(f"{home}{os.sep}{_FILE}", f"{record}\n".encode())
+        create_atomically(f"{home}{os.sep}{_FILE}", f"{record}\n".encode())
 
 
 def _write_plain_records(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
     from ..transports.bus.address import USER_BUS_MARK, needs_user_bus_mark
-    from ..transports.files.private import create_whole
+    from ..transports.files.private import create_atomically
 
-    home = plain_home()
+    home = default_home_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):
         _write_record(home, keyring)
     if needs_user_bus_mark():
-        create_whole(f"{home}{os.sep}{USER_BUS_MARK}", b"")
+        create_atomically(f"{home}{os.sep}{USER_BUS_MARK}", b"")

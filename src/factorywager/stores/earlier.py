@@ -78,7 +78,7 @@ class Coherent(Protocol):
     def pulse(self, terms: Terms) -> Flow[Pulse | None]: ...
 
 
-class _Beats:
+class _PulseStamps:
     """A pulse as `abilities.Stamps`."""
 
     def __init__(self, pulse: Pulse) -> None:
@@ -91,7 +91,7 @@ class _Beats:
         return None if isnan(beat) else cast("Stamp", beat)
 
 
-def stamps(store: Coherent, terms: Terms) -> Flow[_Beats | None]:
+def start_pulse_stamps(store: Coherent, terms: Terms) -> Flow[_PulseStamps | None]:
     """The result of `abilities.Coherent.stamps` for a store that has a pulse."""
     pulse = yield from store.pulse(terms)
-    return None if pulse is None else _Beats(pulse)
+    return None if pulse is None else _PulseStamps(pulse)

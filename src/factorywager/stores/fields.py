@@ -30,7 +30,7 @@ FieldsChange: TypeAlias = Callable[[Fields], Fields | None]
 ANY_OWNER: Final = "*"
 """The owner of a field: every sync may change it."""
 
-_OF_FIELD: Final = "field:"  # begins the revision of a field
+_FIELD_REVISION_PREFIX: Final = "field:"  # begins the revision of a field
 # What a wrapped store may have.  `FieldsStore` has each only if that store does, because abilities are detected so.
 _UNCHANGED: Final = ("where", "examine", "check_limits", "lasting", "text_only", "longest_value", "shares_places")
 _ROUTED: Final = (
@@ -188,12 +188,12 @@ class FieldsStore:
         return found | own
 
     def _revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        own = self._store.revision(ref, None if (since or "").startswith(_OF_FIELD) else since, terms)
+        own = self._store.revision(ref, None if (since or "").startswith(_FIELD_REVISION_PREFIX) else since, terms)
         fields, revision = yield from self._read_both(ref.service, own, None, terms)
         return revision or _compute_revision(fields, ref.name)
 
     def _revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        was_field = (revision or "").startswith(_OF_FIELD)
+        was_field = (revision or "").startswith(_FIELD_REVISION_PREFIX)
         if not (yield from self._is_field(ref, terms)):
             if was_field:
                 raise revised(self.name, ref)
@@ -325,7 +325,7 @@ def _compute_revision(fields: Fields | None, name: str) -> str | None:
     """The secret's version changes with every field, so a field's value identifies its state."""
     if fields is None or name not in fields:
         return None
-    return _OF_FIELD + sha256(json.dumps([name, _format_field(fields[name])]).encode()).hexdigest()
+    return _FIELD_REVISION_PREFIX + sha256(json.dumps([name, _format_field(fields[name])]).encode()).hexdigest()
 
 
 def _put_values(fields: Fields, values: Mapping[str, Secret]) -> Fields:

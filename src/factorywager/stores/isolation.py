@@ -12,12 +12,12 @@ if TYPE_CHECKING:
     from .store import Store
 
 
-class _Closes(Protocol):
+class _Closable(Protocol):
     def close(self) -> None: ...
 
 
 _active: Store | None = None
-_caches: Final[WeakSet[_Closes]] = WeakSet()
+_caches: Final[WeakSet[_Closable]] = WeakSet()
 
 
 def active() -> Store | None:
@@ -33,9 +33,9 @@ def begin(store: Store | None) -> Store | None:
     """
     global _active  # noqa: PLW0603
     before = _active
-    _forget()
+    _close_caches()
     _active = store
-    _forget()
+    _close_caches()
     return before
 
 
@@ -45,11 +45,11 @@ def after_fork() -> None:
     _active = None
 
 
-def close_at_change(cache: _Closes) -> None:
+def close_at_change(cache: _Closable) -> None:
     """Close a cache when the isolation begins or ends: its values are from a different store."""
     _caches.add(cache)
 
 
-def _forget() -> None:
+def _close_caches() -> None:
     for cache in list(_caches):
         cache.close()

@@ -25,10 +25,10 @@ class _Entry(NamedTuple):
     expires: datetime | None
     revision: int
     number: int = 1
-    former: tuple[_Former, ...] = ()
+    former: tuple[_PreviousVersion, ...] = ()
 
 
-class _Former(NamedTuple):
+class _PreviousVersion(NamedTuple):
     """A previous version of a secret."""
 
     number: int
@@ -53,13 +53,13 @@ class MemoryStore:
         self._lock = OneAtATime("the memory store")
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             entry = self._entries.get(ref)
             return None if entry is None else _copy(ref, entry.value, entry.expires)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             if names is None:
                 refs = [ref for ref in self._entries if ref.service == service]
@@ -69,18 +69,18 @@ class MemoryStore:
             return {ref.name: _copy(ref, entry.value, entry.expires) for ref, entry in entries.items()}
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             self._write(ref, value, options)
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             for name, value in values.items():
                 self._write(Ref(service, name), value, options)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             if ref in self._entries:
                 return False
@@ -88,7 +88,7 @@ class MemoryStore:
             return True
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             entry = self._entries.pop(ref, None)
             if entry is not None:
@@ -97,16 +97,16 @@ class MemoryStore:
         return entry is not None
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        yield from _nothing()
+        yield from _no_effect()
         return ref in self._entries
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             return {ref.name: str(entry.revision) for ref, entry in self._entries.items() if ref.service == service}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             entry = self._entries.get(ref)
             if (None if entry is None else str(entry.revision)) != revision:
@@ -120,7 +120,7 @@ class MemoryStore:
             return None
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[Versions]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             entry = self._entries.get(ref)
             if entry is None:
@@ -129,7 +129,7 @@ class MemoryStore:
             return [*former, Version(entry.number, entry.modified, True)]
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             entry = self._entries.get(ref)
             if entry is None:
@@ -139,7 +139,7 @@ class MemoryStore:
             return next((_copy(ref, each.value) for each in entry.former if each.number == number), None)
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             return [
                 (name, Version(each.number, each.written, False), _copy(Ref(service, name), each.value))
@@ -158,14 +158,14 @@ class MemoryStore:
         value.wipe()
 
     def stamps(self, terms: Terms) -> Flow[Stamps | None]:
-        yield from _nothing()
-        return _Revision(self)
+        yield from _no_effect()
+        return _RevisionStamps(self)
 
     pulse = stamps  # as version 1.3 calls it
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         def look() -> Flow[Snapshot]:
-            yield from _nothing()
+            yield from _no_effect()
             with self._lock:
                 return {
                     ref: entry.revision
@@ -185,7 +185,7 @@ class MemoryStore:
             self._revision += 1
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        yield from _nothing()
+        yield from _no_effect()
         with self._lock:
             return [
                 Info(ref.service, ref.name, self.name, entry.created, entry.modified, entry.expires)
@@ -199,7 +199,7 @@ class MemoryStore:
         self._revision += 1
         entry = _Entry(Secret(value.bytes), now, now, options.expires, self._revision)
         if before is not None:
-            former = (*before.former, _Former(before.number, before.modified, before.value))
+            former = (*before.former, _PreviousVersion(before.number, before.modified, before.value))
             kept = former[1 - VERSIONS_KEPT :]
             entry = entry._replace(created=before.created, number=before.number + 1, former=kept)
             for each in former[: -len(kept)]:
@@ -227,7 +227,7 @@ def of_this_process() -> ProcessMemory:
     return ProcessMemory()
 
 
-class _Revision:
+class _RevisionStamps:
     """The store's own count of changes."""
 
     def __init__(self, store: MemoryStore) -> None:
@@ -263,6 +263,6 @@ def _copy(ref: Ref, value: Secret, expires: datetime | None = None) -> Secret:
     return secret
 
 
-def _nothing() -> Generator[Any, Any, None]:
+def _no_effect() -> Generator[Any, Any, None]:
     """Yield nothing, which turns the calling method into a flow without I/O."""
     yield from ()

@@ -15,20 +15,21 @@ _NOT_A_PATH: Final = re.compile(r"[?#\x00-\x1f\x7f\ud800-\udfff]|%(?![0-9A-Fa-f]
 
 
 def parse_base_url(url: str, what: str, hint: str) -> str:
-    """The `origin` of a URL and its path prefix, without a trailing slash.  The port defaults to that of the scheme.
+    """The `parse_origin` of a URL and its path prefix, without a trailing slash.  The port defaults to that of the
+    scheme.
 
     Raises:
-        ArgumentValueError: as for `origin`, or the URL has a query or a fragment.
+        ArgumentValueError: as for `parse_origin`, or the URL has a query or a fragment.
     """
     scheme, _, rest = url.strip().partition("://")
     host, _, path = rest.partition("/")
     if _NOT_A_PATH.search(path):
         raise ArgumentValueError(f"{what} is invalid", hint=hint)
     prefix = quote(posixpath.normpath(f"/{path.lstrip('/')}"), safe="/%:@!$&'()*+,;=")
-    return origin(f"{scheme}://{host}", 80 if scheme.lower() == "http" else 443, what, hint) + prefix.rstrip("/")
+    return parse_origin(f"{scheme}://{host}", 80 if scheme.lower() == "http" else 443, what, hint) + prefix.rstrip("/")
 
 
-def origin(url: str, port: int, what: str, hint: str) -> str:
+def parse_origin(url: str, port: int, what: str, hint: str) -> str:
     """Scheme, host and port of a server's URL, always written in the same way.
 
     Args:

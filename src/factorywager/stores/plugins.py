@@ -26,7 +26,7 @@ class Plugins:
         self.group = group
         self.kind = kind
 
-    def declared(self) -> list[tuple[str, str]]:
+    def list_declared(self) -> list[tuple[str, str]]:
         """The name and the package of each.  Imports none of it."""
         found = {(point.name, point.dist.name if point.dist else "an unnamed package") for point in self._points()}
         return sorted(found)
@@ -46,20 +46,20 @@ class Plugins:
             return None
         if len(points) > 1:
             packages = " and ".join(sorted(package or value for value, package in points))
-            raise self.unusable(name, f"is provided by more than one package: {packages}", "uninstall one of them")
+            raise self.make_error(name, f"is provided by more than one package: {packages}", "uninstall one of them")
         (((_, package), point),) = points.items()
         advice = f"update or uninstall {package}" if package else None
         try:
             return point.load(), advice
         except Exception as error:
-            raise self.unloadable(name, error, advice) from error
+            raise self.make_load_error(name, error, advice) from error
 
-    def unloadable(self, name: str, error: Exception, hint: str | None) -> UnavailableError:
+    def make_load_error(self, name: str, error: Exception, hint: str | None) -> UnavailableError:
         """The error for one whose code raised another."""
         missing = f" ({error.name})" if isinstance(error, ImportError) and error.name else ""
-        return self.unusable(name, f"failed to load: {type(error).__name__}{missing}", hint)
+        return self.make_error(name, f"failed to load: {type(error).__name__}{missing}", hint)
 
-    def unusable(self, name: str, what: str, hint: str | None = None) -> UnavailableError:
+    def make_error(self, name: str, what: str, hint: str | None = None) -> UnavailableError:
         """The error for one that cannot be used."""
         return UnavailableError(f"the {self.kind} {name!r} {what}", hint=hint)
 

@@ -9,9 +9,9 @@ from typing import Final
 from ..flow import Deadline, Flow
 from ..model.home import user_home
 from ..model.settings import PREFIX
-from ..transports.processes import Command, Finished, Run, find
+from ..transports.processes import Command, ProcessResult, RunProcess, find_program
 
-_LONGEST: Final = 16 << 20  # bytes that a program may print
+_MAX_OUTPUT_SIZE: Final = 16 << 20  # bytes that a program may print
 _WITHHELD: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs
 
 # These select an account or a database.  A relative path in one of them refers to the caller's directory.
@@ -50,9 +50,14 @@ def resolve_path_variable(name: str) -> str | None:
     )
 
 
-def ran(
-    argv: Sequence[str], deadline: Deadline, given: bytes | None = None, *, here: bool = False, longest: int = _LONGEST
-) -> Flow[Finished]:
+def run_store_command(
+    argv: Sequence[str],
+    deadline: Deadline,
+    given: bytes | None = None,
+    *,
+    here: bool = False,
+    longest: int = _MAX_OUTPUT_SIZE,
+) -> Flow[ProcessResult]:
     """Run a command without a terminal, with its messages in English.
 
     Args:
@@ -67,7 +72,7 @@ def ran(
     environment = {name: text for name, text in os.environ.items() if not name.startswith(_WITHHELD)}
     environment |= {name: path for name in _PATH_VARIABLES if (path := resolve_path_variable(name))}
     environment["LC_ALL"] = "C.UTF-8"
-    program = argv[0] if os.path.isabs(argv[0]) else find(argv[0], environment)
+    program = argv[0] if os.path.isabs(argv[0]) else find_program(argv[0], environment)
     command = Command([program, *argv[1:]], environment, None if here else user_home())
-    done: Finished = yield Run(command, deadline, given=given, longest=longest)
+    done: ProcessResult = yield RunProcess(command, deadline, given=given, longest=longest)
     return done

@@ -78,7 +78,7 @@ class Provider(Protocol):
         ...
 
 
-class BuiltIn:
+class BuiltInProvider:
     """A provider that ships with FactoryWager.
 
     Args:
@@ -113,12 +113,12 @@ class BuiltIn:
             return self._store(settings)
         module, _, name = self._store.partition(":")
         make = getattr(import_module(f".{module}", __package__), name)
-        store: Store = make(place_of(self.name, settings)) if self.placed else make()
+        store: Store = make(find_store_address(self.name, settings)) if self.placed else make()
         return store
 
-    def replacing(self, make: Callable[[Settings], Store]) -> BuiltIn:
+    def with_factory(self, make: Callable[[Settings], Store]) -> BuiltInProvider:
         """Return a copy of this provider that opens its store with ``make``."""
-        return BuiltIn(self.name, self.summary, make, self.platforms, native=self.native, placed=self.placed)
+        return BuiltInProvider(self.name, self.summary, make, self.platforms, native=self.native, placed=self.placed)
 
 
 class KeyPrompt:
@@ -137,22 +137,22 @@ class KeyPrompt:
     connect_plugin: Callable[[PluginRecipient | PluginIdentity], AgePlugin] | None = None
 
 
-def works_here(provider: Provider) -> bool:
+def is_supported(provider: Provider) -> bool:
     """Return whether a provider supports the current platform."""
     return not provider.platforms or sys.platform in provider.platforms
 
 
-def _vault(settings: Settings) -> Store:
+def _open_vault(settings: Settings) -> Store:
     from .vault.store import VaultStore
 
     return VaultStore(settings=settings)
 
 
-def _openbao(settings: Settings) -> Store:
+def _open_openbao(settings: Settings) -> Store:
     from .fields import FieldsStore
     from .openbao.place import UNVERSIONED
 
-    place = place_of("openbao", settings)
+    place = find_store_address("openbao", settings)
     if place.endswith(UNVERSIONED):
         from .openbao.unversioned import UnversionedStore
 
@@ -164,72 +164,72 @@ def _openbao(settings: Settings) -> Store:
     return FieldsStore(store, store)
 
 
-def _aws(settings: Settings) -> Store:
+def _open_aws(settings: Settings) -> Store:
     from .aws.fields import JsonFields
     from .aws.store import AwsStore
     from .fields import FieldsStore
 
-    store = AwsStore(place_of("aws", settings))
+    store = AwsStore(find_store_address("aws", settings))
     return FieldsStore(store, JsonFields(store))
 
 
-def _team(settings: Settings) -> Store:
+def _open_team(settings: Settings) -> Store:
     from .team.store import TeamStore
 
-    return TeamStore(place_of("team", settings), settings)
+    return TeamStore(find_store_address("team", settings), settings)
 
 
-def _forwarded(settings: Settings) -> Store:
+def _open_forwarded(settings: Settings) -> Store:
     from ..model.settings import SOCKET
     from .forwarded.store import ForwardedStore
 
     return ForwardedStore(settings.find(SOCKET)[0])
 
 
-def place_of(name: str, settings: Settings) -> str:
+def find_store_address(name: str, settings: Settings) -> str:
     """Return the address that follows ``NAME://`` in the store setting, or an empty string if there is none."""
     named, _, place = settings.store.partition("://")
     return place if named == name else ""
 
 
 BUILT_IN: Final = (
-    BuiltIn(
+    BuiltInProvider(
         "secret-service",
         "the Linux desktop keyring, over D-Bus",
         "secret_service.store:SecretServiceStore",
         ("linux",),
         native=True,
     ),
-    BuiltIn("keychain", "the macOS Keychain", "keychain.store:KeychainStore", ("darwin",), native=True),
-    BuiltIn(
+    BuiltInProvider("keychain", "the macOS Keychain", "keychain.store:KeychainStore", ("darwin",), native=True),
+    BuiltInProvider(
         "credential-manager",
         "Windows Credential Manager",
         "credential_manager.store:CredentialManagerStore",
         ("win32",),
         native=True,
     ),
-    BuiltIn("vault", "an encrypted file", _vault),
-    BuiltIn("openbao", "an OpenBao or HashiCorp Vault server", _openbao, placed=True),
-    BuiltIn("aws", "AWS Secrets Manager", _aws, placed=True),
-    BuiltIn("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
-    BuiltIn("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
-    BuiltIn("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
-    BuiltIn(
+    BuiltInProvider("vault", "an encrypted file", _open_vault),
+    BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", _open_openbao, placed=True),
+    BuiltInProvider("aws", "AWS Secrets Manager", _open_aws, placed=True),
+    BuiltInProvider("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
+    BuiltInProvider("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
+    BuiltInProvider("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
+    BuiltInProvider(
         "onepassword",
         "1Password, through a Connect server",
         "onepassword.store:OnePasswordStore",
         placed=True,
     ),
-    BuiltIn("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
-    BuiltIn("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
-    BuiltIn("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
-    BuiltIn("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
-    BuiltIn("team", "an encrypted team file in git", _team, placed=True),
-    BuiltIn("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _forwarded),
-    BuiltIn("memory", "an in-memory store for tests", "memory:of_this_process"),
+    BuiltInProvider("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
+    BuiltInProvider("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
+    BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
+    BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
+    BuiltInProvider("team", "an encrypted team file in git", _open_team, placed=True),
+    BuiltInProvider("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _open_forwarded),
+    BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
 
-BY_NAME: Final[Mapping[str, BuiltIn]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
+BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
 
 
 def is_native(store: str) -> bool:
@@ -246,7 +246,7 @@ def find_keyring_name() -> str:
     return next((each.name for each in BUILT_IN if each.native and sys.platform in each.platforms), "vault")
 
 
-def is_alone(store: str) -> bool:
+def is_user_store(store: str) -> bool:
     """Return whether the name refers to the same store for this user in every directory.
 
     .. versionadded:: 1.4

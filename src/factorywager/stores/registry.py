@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
 from ..model.home import default_home
-from ..model.settings import STORE, Settings, describe
+from ..model.settings import STORE, Settings, describe_origin
 from . import isolation
-from .choice import Choice, Named, Only
-from .provider import AUTO, BY_NAME, NAMES, BuiltIn, Provider, is_alone, is_native
+from .choice import FixedChoice, LazyChoice, StoreChoice
+from .provider import AUTO, BY_NAME, NAMES, BuiltInProvider, Provider, is_native, is_user_store
 from .store import Store
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .plugins import Plugins
     from .split import SplitKeyring
 
-_MEMBERS: Final = ("scheme", "summary", "platforms", "open")
+_REQUIRED_ATTRIBUTES: Final = ("scheme", "summary", "platforms", "open")
 
 
 class InstalledProvider:
@@ -49,12 +49,12 @@ class Registry:
         built_in: this package's providers, by name. The CLI may substitute one that can prompt; see `with_factory`.
     """
 
-    def __init__(self, built_in: Mapping[str, BuiltIn] = BY_NAME) -> None:
+    def __init__(self, built_in: Mapping[str, BuiltInProvider] = BY_NAME) -> None:
         self._built_in = built_in
 
-    def replacing(self, name: str, make: Callable[[Settings], Store]) -> Registry:
+    def with_factory(self, name: str, make: Callable[[Settings], Store]) -> Registry:
         """The same registry, with another way to open one of the built-in stores."""
-        return Registry({**self._built_in, name: self._built_in[name].replacing(make)})
+        return Registry({**self._built_in, name: self._built_in[name].with_factory(make)})
 
     # --- looking up ---------------------------------------------------------------------------
 
@@ -70,49 +70,51 @@ class Registry:
         """
         if (built_in := self._built_in.get(name)) is not None:
             return built_in
-        from .command.provider import providers
+        from .command.provider import load_command_providers
 
-        return providers().get(name) or _load(name, source, self.names)
+        return load_command_providers().get(name) or _load(name, source, self.names)
 
     def names(self) -> tuple[str, ...]:
         """Everything that can be chosen, built-in names first."""
-        others = [*self.commanded(), *(each.name for each in self.installed())]
+        others = [*self.list_command_providers(), *(each.name for each in self.installed())]
         return (*NAMES, *(name for name in dict.fromkeys(others) if name not in NAMES))
 
-    def built_in(self) -> Sequence[BuiltIn]:
+    def built_in(self) -> Sequence[BuiltInProvider]:
         return list(self._built_in.values())
 
-    def commanded(self) -> Mapping[str, Provider]:
+    def list_command_providers(self) -> Mapping[str, Provider]:
         """The providers of the user's ``stores.toml``; none if the file is wrong, which `provider` reports."""
-        from .command.provider import providers
+        from .command.provider import load_command_providers
 
         try:
-            return providers()
+            return load_command_providers()
         except FactoryWagerError:
             return {}
 
     def installed(self) -> list[InstalledProvider]:
         """The providers that installed packages declare, without importing them."""
-        return [InstalledProvider(name, package) for name, package in _plugins().declared()]
+        return [InstalledProvider(name, package) for name, package in _plugins().list_declared()]
 
     # --- opening ------------------------------------------------------------------------------
 
-    def choice(self, settings: Settings) -> Choice:
+    def choice(self, settings: Settings) -> StoreChoice:
         """The store that the settings name; see `open_store`."""
         if (isolated := isolation.active()) is not None:
-            return Only(isolated)
+            return FixedChoice(isolated)
         text, origin = settings.find(STORE)
         name, place, _ = (text or AUTO).partition("://")
         if name == AUTO:
             return self.open_default(settings)
-        source = "" if origin == "flag" else describe(STORE, origin)  # the user who gave the option knows its source
+        source = (
+            "" if origin == "flag" else describe_origin(STORE, origin)
+        )  # the user who gave the option knows its source
         provider = self.provider(name, source)
         if place and not getattr(provider, "placed", False):
             raise ArgumentValueError(
                 f"the {name} store does not accept an address",
                 hint=f"remove :// and the address, leaving just `{name}`",
             )
-        return Only(opened(provider, settings, self))
+        return FixedChoice(open_provider(provider, settings, self))
 
     def open_default(self, settings: Settings) -> DefaultStore:
         """The store that the user has used before; at first, the system keyring if there is one, else the vault."""
@@ -157,7 +159,7 @@ class Registry:
 PROVIDERS: Final = Registry()
 
 
-def open_store(settings: Settings | None = None, registry: Registry = PROVIDERS) -> Choice:
+def open_store(settings: Settings | None = None, registry: Registry = PROVIDERS) -> StoreChoice:
     """The store that the settings name; those of this process, if none are given.
 
     Nothing is connected or unlocked here: the first operation does that, under its deadline.
@@ -169,7 +171,7 @@ def open_store(settings: Settings | None = None, registry: Registry = PROVIDERS)
     return registry.choice(Settings.current() if settings is None else settings)
 
 
-def late_store(store: str | None = None) -> Choice:
+def open_store_lazily(store: str | None = None) -> StoreChoice:
     """The store of that name, else the one that the settings name when it is first used.
 
     Each that is named ``memory`` is a store of its own, unless ``FACTORYWAGER_STORE`` names it too: then all are one.
@@ -179,18 +181,18 @@ def late_store(store: str | None = None) -> Choice:
     """
     settings = Settings.current(store=store)
     if store == "memory":
-        return Named(lambda: _memory(settings))
+        return LazyChoice(lambda: _choose_memory(settings))
     chosen = store and isolation.active() is None  # a store that is chosen during such a test ends with it
     made = PROVIDERS.choice(settings) if chosen else None
-    return Named(lambda: PROVIDERS.choice(settings), made)
+    return LazyChoice(lambda: PROVIDERS.choice(settings), made)
 
 
-def _memory(settings: Settings) -> Choice:
+def _choose_memory(settings: Settings) -> StoreChoice:
     if Settings.current().store == "memory":
         return PROVIDERS.choice(settings)
     from .memory import MemoryStore
 
-    return Only(MemoryStore())
+    return FixedChoice(MemoryStore())
 
 
 def open_named(name: str, source: str = "a reference", settings: Settings | None = None) -> Store:
@@ -207,16 +209,16 @@ def open_named(name: str, source: str = "a reference", settings: Settings | None
             f"unknown store in {source}",
             hint=_suggest_store(name, [each for each in PROVIDERS.names() if each != AUTO]),
         )
-    return opened(PROVIDERS.provider(name, source), Settings.current() if settings is None else settings)
+    return open_provider(PROVIDERS.provider(name, source), Settings.current() if settings is None else settings)
 
 
-def open_own() -> Choice:
+def open_user_store() -> StoreChoice:
     """The user's own store on this machine: the one that the settings name, if it is one, else the default.
 
     .. versionadded:: 1.4
     """
     settings = Settings.current()
-    return PROVIDERS.choice(settings if is_alone(settings.store) else settings.under(store=AUTO))
+    return PROVIDERS.choice(settings if is_user_store(settings.store) else settings.under(store=AUTO))
 
 
 def list_other_local_stores(name: str) -> Sequence[str]:
@@ -229,7 +231,7 @@ def list_other_local_stores(name: str) -> Sequence[str]:
     """
     from .default_store import list_used_stores
 
-    return [each for each in list_used_stores(Settings.current()) if each != name] if is_alone(name) else []
+    return [each for each in list_used_stores(Settings.current()) if each != name] if is_user_store(name) else []
 
 
 def open_native(settings: Settings | None = None) -> Store:
@@ -242,7 +244,7 @@ def locate_moved_services(settings: Settings) -> str:
     return f"{default_home(settings)}{os.sep}moved-services"
 
 
-def opened(provider: Provider, settings: Settings, registry: Registry = PROVIDERS) -> Store:
+def open_provider(provider: Provider, settings: Settings, registry: Registry = PROVIDERS) -> Store:
     """Open a provider's store.
 
     Raises:
@@ -259,7 +261,7 @@ def opened(provider: Provider, settings: Settings, registry: Registry = PROVIDER
         if (reason := understood(error)) is not error:
             raise reason from None
         what = f"raised {type(error).__name__} while opening its store"
-        raise _plugins().unusable(provider.name, what) from error
+        raise _plugins().make_error(provider.name, what) from error
 
 
 def _plugins() -> Plugins:
@@ -269,7 +271,7 @@ def _plugins() -> Plugins:
 
 
 # Names of the programs behind these stores.
-_ELSEWHERE: Final = {
+_STORE_ALIASES: Final = {
     **dict.fromkeys(("gnome-keyring", "keepassxc", "keyring", "kwallet", "libsecret"), "secret-service"),
     "1password": "onepassword",
     "google": "gcp",
@@ -282,7 +284,7 @@ def _suggest_store(name: str, known: Sequence[str]) -> str:
     """The hint for an unknown store.  It never repeats ``name``, which could be a secret."""
     from ..model.suggestions import suggest_name
 
-    near = _ELSEWHERE.get(name.lower()) or suggest_name(name, known)
+    near = _STORE_ALIASES.get(name.lower()) or suggest_name(name, known)
     available = f"stores: {', '.join(known)}"
     return f"did you mean `{near}`? Available {available}" if near else f"available {available}"
 
@@ -299,14 +301,14 @@ def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provide
     try:
         provider = make()
     except Exception as error:
-        raise plugins.unloadable(name, error, advice) from error
-    lacking = [member for member in _MEMBERS if not hasattr(provider, member)]
+        raise plugins.make_load_error(name, error, advice) from error
+    lacking = [member for member in _REQUIRED_ATTRIBUTES if not hasattr(provider, member)]
     if lacking or getattr(provider, "name", None) != name:
         what = (
             f"is missing required attributes: {', '.join(lacking)}"
             if lacking
             else "has a `name` that differs from its entry point's name"
         )
-        raise plugins.unusable(name, what, advice)
+        raise plugins.make_error(name, what, advice)
     served: Provider = provider
     return served

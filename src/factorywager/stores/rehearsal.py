@@ -17,13 +17,13 @@ _TRAITS = ("options", "keeps_expiry", "text_only")
 
 
 @runtime_checkable
-class Rehearses(Protocol):
+class ChecksWrites(Protocol):
     """Can check whether a write would succeed, without writing.
 
     .. versionadded:: 1.4
     """
 
-    def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+    def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Raise the error that writing these values would raise, as far as that can be predicted.
 
         Without values, raise the error that deleting an existing entry would raise. A locked store is unlocked, as for
@@ -32,7 +32,7 @@ class Rehearses(Protocol):
         ...
 
 
-class Unwritten:
+class DryRunStore:
     """Replaces a store for one operation of a dry run.
 
     It has only the methods that the known write operations need, so an unknown operation fails and writes nothing.
@@ -43,7 +43,7 @@ class Unwritten:
 
     def __init__(self, store: Store) -> None:
         self._store = store
-        self._held: dict[Ref, Secret] = {}
+        self._pending: dict[Ref, Secret] = {}
         # Instance attributes, so that `isinstance` finds a capability only if the wrapped store has it.
         own = vars(self)
         own.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
@@ -60,10 +60,10 @@ class Unwritten:
     @property
     def admin(self) -> Any:
         """The dry-run version of the vault's administrative operations."""
-        return cast("Any", self._store).rehearsal
+        return cast("Any", self._store).dry_run_admin
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        held = self._held.get(ref)
+        held = self._pending.get(ref)
         return (yield from self._store.get(ref, terms)) if held is None else Secret(held.bytes)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
@@ -72,39 +72,41 @@ class Unwritten:
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
         for name, value in values.items():
             check_limits(self._store, Ref(service, name), value)
-        if isinstance(self._store, Rehearses):
-            yield from self._store.rehearse(service, values, terms)
+        if isinstance(self._store, ChecksWrites):
+            yield from self._store.check_writable(service, values, terms)
         else:
             for name in values:
-                yield from self._is_there(Ref(service, name), terms)
-        self._held |= {Ref(service, name): Secret(value.bytes) for name, value in values.items()}
+                yield from self._exists(Ref(service, name), terms)
+        self._pending |= {Ref(service, name): Secret(value.bytes) for name, value in values.items()}
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        there = yield from self.create_many(ref.service, {ref.name: value}, terms, options)
-        return not there
+        existing = yield from self.create_many(ref.service, {ref.name: value}, terms, options)
+        return not existing
 
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[Sequence[str]]:
-        there = []
+        existing = []
         for name in values:
-            if (yield from self._is_there(Ref(service, name), terms)):
-                there.append(name)
-        yield from self.set_many(service, {name: values[name] for name in values if name not in there}, terms, options)
-        return there
+            if (yield from self._exists(Ref(service, name), terms)):
+                existing.append(name)
+        yield from self.set_many(
+            service, {name: values[name] for name in values if name not in existing}, terms, options
+        )
+        return existing
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        there = yield from self._is_there(ref, terms)
-        if there and isinstance(self._store, Rehearses):
-            yield from self._store.rehearse(ref.service, {}, terms)
-        return there
+        existing = yield from self._exists(ref, terms)
+        if existing and isinstance(self._store, ChecksWrites):
+            yield from self._store.check_writable(ref.service, {}, terms)
+        return existing
 
     def close(self) -> None:
         self._store.close()
 
     # --- within -------------------------------------------------------------------------------
 
-    def _is_there(self, ref: Ref, terms: Terms) -> Flow[bool]:
+    def _exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Whether there is such an entry.  Reads it, which fails if the store is locked, as writing does."""
         try:
             value = yield from self._store.get(ref, terms)

@@ -9,20 +9,20 @@ from typing import Final, Generic, Protocol, TypeVar, runtime_checkable
 
 from ..errors import ConflictError, StoreError
 from ..flow import Deadline, Flow, Lock, Pause, Work, blocking
-from ..flow.together import Ended, Together
+from ..flow.together import FlowResult, Gather
 from ..model import Info, Ref, Secret
 from .abilities import no_version
 from .store import PLAIN, Options, Terms
 
 T = TypeVar("T")
 
-_FAR: Final = 0.005  # seconds per response; below this, threads cost more than they save
-_AT_ONCE: Final = 8  # as many connections as `transports.http` keeps
-_LONGEST_PAUSE: Final = 0.5  # seconds between attempts while other clients are changing a secret
-_PATIENCE: Final = 10.0  # seconds between two requests to a service that is busy
-_TRIES: Final = 5  # consecutive attempts without any response
-_LATE: Final = "the server did not respond"
-_BUSY: Final = "try again later; the service is busy or unreachable"
+_PARALLEL_THRESHOLD: Final = 0.005  # seconds per response; below this, threads cost more than they save
+_MAX_CONCURRENCY: Final = 8  # as many connections as `transports.http` keeps
+_MAX_CONFLICT_BACKOFF: Final = 0.5  # seconds between attempts while other clients are changing a secret
+_MAX_BUSY_BACKOFF: Final = 10.0  # seconds between two requests to a service that is busy
+_MAX_CONNECT_ATTEMPTS: Final = 5  # consecutive attempts without any response
+_TIMEOUT_MESSAGE: Final = "the server did not respond"
+_BUSY_HINT: Final = "try again later; the service is busy or unreachable"
 
 
 class RequestAttempt(Protocol):
@@ -33,7 +33,7 @@ class RequestAttempt(Protocol):
     @property
     def failure(self) -> StoreError | None: ...
     @property
-    def passing(self) -> bool: ...
+    def retryable(self) -> bool: ...
     @property
     def wait(self) -> float | None: ...
 
@@ -41,18 +41,18 @@ class RequestAttempt(Protocol):
 A = TypeVar("A", bound=RequestAttempt)
 
 
-class Quiet:
+class Throttle:
     """Makes all callers wait for the time that a service has requested (``Retry-After``, RFC 9110 §10.2.3)."""
 
     def __init__(self) -> None:
         self._until = 0.0
 
-    def heed(self, seconds: float | None) -> None:
+    def record_retry_after(self, seconds: float | None) -> None:
         """Record the delay that a response asks for."""
         if seconds is not None:
             self._until = max(self._until, monotonic() + seconds)
 
-    def keep(self, deadline: Deadline) -> Flow[None]:
+    def wait(self, deadline: Deadline) -> Flow[None]:
         """Wait for the end of that time.
 
         Raises:
@@ -60,11 +60,11 @@ class Quiet:
         """
         left = self._until - monotonic()
         if left > 0.0:
-            yield from _rest(left, deadline, f"the service is rate limiting requests; try again in {left:.0f} s")
+            yield from _sleep(left, deadline, f"the service is rate limiting requests; try again in {left:.0f} s")
 
 
-def insist(
-    send: Callable[[], Flow[A]], deadline: Deadline, translate: Callable[[A], StoreError], quiet: Quiet
+def send_with_retries(
+    send: Callable[[], Flow[A]], deadline: Deadline, translate: Callable[[A], StoreError], throttle: Throttle
 ) -> Flow[tuple[A, bool]]:
     """Send an idempotent request, and retry it until the response is final.
 
@@ -78,26 +78,26 @@ def insist(
         UnavailableError: no server can be reached.
         DeadlineError: no final response arrived in time.
     """
-    turn = away = 0
-    doubtful = False
+    attempt = failures = 0
+    maybe_applied = False
     while True:
-        yield from quiet.keep(deadline)
+        yield from throttle.wait(deadline)
         answer = yield from send()
-        if not answer.passing:
-            return answer, doubtful
-        quiet.heed(answer.wait)
-        away = away + 1 if answer.failure is not None else 0
-        if away == _TRIES:
+        if not answer.retryable:
+            return answer, maybe_applied
+        throttle.record_retry_after(answer.wait)
+        failures = failures + 1 if answer.failure is not None else 0
+        if failures == _MAX_CONNECT_ATTEMPTS:
             raise translate(answer)
-        doubtful = doubtful or answer.status >= 500 or answer.failure is not None
-        turn += 1
+        maybe_applied = maybe_applied or answer.status >= 500 or answer.failure is not None
+        attempt += 1
         if answer.failure is not None:
-            yield from pause(turn, deadline, _BUSY)
+            yield from back_off(attempt, deadline, _BUSY_HINT)
         elif answer.wait is None:
-            yield from _rest(_varied(min(_PATIENCE, 0.05 * 2 ** min(turn, 10))), deadline, _BUSY)
+            yield from _sleep(_add_jitter(min(_MAX_BUSY_BACKOFF, 0.05 * 2 ** min(attempt, 10))), deadline, _BUSY_HINT)
 
 
-def each(
+def map_names(
     names: Sequence[str], one: Callable[[str], Flow[T]], terms: Terms, *, reads: bool = False
 ) -> Flow[dict[str, T]]:
     """Call ``one`` for each name and return the results: concurrently if the server is slow, otherwise in order.
@@ -108,25 +108,25 @@ def each(
     """
     names = list(dict.fromkeys(names))
     found: dict[str, T] = {}
-    is_left = False
+    is_abandoned = False
 
-    def in_turn() -> Flow[None]:
+    def run_sequentially() -> Flow[None]:
         """Until the answers take long on average, or the task that asks is canceled."""
         began = monotonic()
         for count, name in enumerate(names[1:], 1):
             found[name] = yield from one(name)
-            if is_left or monotonic() - began > count * _FAR:
+            if is_abandoned or monotonic() - began > count * _PARALLEL_THRESHOLD:
                 break
 
     for first in names[:1]:  # logs in, and connects
         found[first] = yield from one(first)
     try:
         if reads:
-            yield Work(lambda: blocking.run(in_turn()), terms.deadline, _LATE)
+            yield Work(lambda: blocking.run(run_sequentially()), terms.deadline, _TIMEOUT_MESSAGE)
         else:
-            yield from in_turn()
+            yield from run_sequentially()
     finally:
-        is_left = True
+        is_abandoned = True
     rest = [name for name in names if name not in found]
     if not rest:
         return found
@@ -137,8 +137,8 @@ def each(
             results[name] = yield from one(name)
         return results
 
-    lanes = [lane(rest[at::_AT_ONCE]) for at in range(min(_AT_ONCE, len(rest)))]
-    ended: list[Ended[dict[str, T]]] = yield Together(lanes, terms.deadline, _LATE)
+    lanes = [lane(rest[at::_MAX_CONCURRENCY]) for at in range(min(_MAX_CONCURRENCY, len(rest)))]
+    ended: list[FlowResult[dict[str, T]]] = yield Gather(lanes, terms.deadline, _TIMEOUT_MESSAGE)
     for one_lane in ended:
         if one_lane.failure is not None:
             raise one_lane.failure
@@ -146,23 +146,25 @@ def each(
     return found
 
 
-class _Single(Protocol):
+class _SingleRequestStore(Protocol):
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]: ...
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]: ...
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]: ...
 
 
-class OneByOne:
+class ConcurrentBulkMixin:
     """Implements `get_many` and `set_each` with concurrent requests, for servers that take one entry per request."""
 
-    def get_many(self: _Single, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
+    def get_many(
+        self: _SingleRequestStore, service: str, names: Sequence[str] | None, terms: Terms
+    ) -> Flow[dict[str, Secret]]:
         if names is None:
             names = [info.name for info in (yield from self.list(service, terms))]
-        values = yield from each(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
+        values = yield from map_names(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
         return {name: value for name, value in values.items() if value is not None}
 
     def set_each(
-        self: _Single, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
+        self: _SingleRequestStore, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[dict[str, StoreError | None]]:
         def one(name: str) -> Flow[StoreError | None]:
             try:
@@ -171,30 +173,30 @@ class OneByOne:
                 return error
             return None
 
-        return (yield from each(list(values), one, terms))
+        return (yield from map_names(list(values), one, terms))
 
 
-class _Whole(Protocol):
+class _BatchStore(Protocol):
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]: ...
     def remove(self, refs: Sequence[Ref], terms: Terms) -> Flow[set[str]]: ...
 
 
-class AllAtOnce:
+class BatchWriteMixin:
     """Implements the write operations for servers that accept or reject several entries in one request.
 
     The store must define ``write``, which returns an error for each entry whose old value the server kept anyway, and
     ``remove``, which returns the names that existed.
     """
 
-    def set(self: _Whole, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
+    def set(self: _BatchStore, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         for error in (yield from self.write({ref: value}, terms)).values():
             raise error
 
-    def delete(self: _Whole, ref: Ref, terms: Terms) -> Flow[bool]:
+    def delete(self: _BatchStore, ref: Ref, terms: Terms) -> Flow[bool]:
         return bool((yield from self.remove([ref], terms)))
 
     def set_each(
-        self: _Whole, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
+        self: _BatchStore, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[dict[str, StoreError | None]]:
         try:
             errors = yield from self.write({Ref(service, name): value for name, value in values.items()}, terms)
@@ -202,11 +204,11 @@ class AllAtOnce:
             return dict.fromkeys(values, error)
         return {name: errors.get(Ref(service, name)) for name in values}
 
-    def delete_many(self: _Whole, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
+    def delete_many(self: _BatchStore, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
         yield from self.remove([Ref(service, name) for name in names], terms)
 
 
-def kept(
+def find_ignored_writes(
     refs: Mapping[str, Ref], written: Mapping[str, str], now: Mapping[str, str], service: str
 ) -> Mapping[Ref, StoreError]:
     """The errors for secrets that have another value after a write than the one that was written.
@@ -226,16 +228,16 @@ def kept(
     }
 
 
-class _Versioned(_Single, Protocol):
+class _VersionedStore(_SingleRequestStore, Protocol):
     name: str
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]: ...
 
 
-class WrittenAgain:
+class RestoreByRewriteMixin:
     """Implements `restore` by writing the previous version again, for servers without a restore request."""
 
-    def restore(self: _Versioned, ref: Ref, number: int, terms: Terms) -> Flow[None]:
+    def restore(self: _VersionedStore, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         value = yield from self.get_version(ref, number, terms)
         if value is None:
             raise no_version(self.name, ref, number)
@@ -243,7 +245,7 @@ class WrittenAgain:
 
 
 @runtime_checkable
-class LooksUp(Protocol):
+class LooksUpRevision(Protocol):
     """Is `abilities.Revises`, and can look up one entry's revision, because its listing may be minutes out of date."""
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
@@ -255,7 +257,7 @@ class LooksUp(Protocol):
         ...
 
 
-class Latest(Generic[T]):
+class LatestVersions(Generic[T]):
     """The last version of each entry that this process has written or read.
 
     For eventually consistent services, which may return an older version as the current one for a while.
@@ -264,22 +266,22 @@ class Latest(Generic[T]):
     def __init__(self) -> None:
         self._found: dict[Ref, T] = {}
 
-    def note(self, ref: Ref, version: T) -> None:
+    def record(self, ref: Ref, version: T) -> None:
         self._found[ref] = version
 
     def forget(self, ref: Ref) -> None:
         """Trust the service's responses again, after a deletion."""
         self._found.pop(ref, None)
 
-    def of(self, ref: Ref) -> T | None:
+    def get(self, ref: Ref) -> T | None:
         return self._found.get(ref)
 
-    def beyond(self, service: str | None, listed: Container[Ref]) -> list[Ref]:
+    def list_missing(self, service: str | None, listed: Container[Ref]) -> list[Ref]:
         """Return the known entries of a service that are missing from a listing."""
         return [ref for ref in list(self._found) if service in (None, ref.service) and ref not in listed]
 
 
-class KeptLogin(Generic[T]):
+class CachedLogin(Generic[T]):
     """Caches the result of a login. Concurrent callers share one login.
 
     Args:
@@ -312,22 +314,22 @@ class KeptLogin(Generic[T]):
         return found
 
 
-def pause(turn: int, deadline: Deadline, hint: str | None) -> Flow[None]:
+def back_off(attempt: int, deadline: Deadline, hint: str | None) -> Flow[None]:
     """Wait before every attempt but the first, with exponential backoff and jitter.
 
     Raises:
         DeadlineError: there is no time left.
     """
-    if turn:
-        yield from _rest(_varied(min(_LONGEST_PAUSE, 0.005 * 2 ** min(turn, 10))), deadline, hint)
+    if attempt:
+        yield from _sleep(_add_jitter(min(_MAX_CONFLICT_BACKOFF, 0.005 * 2 ** min(attempt, 10))), deadline, hint)
 
 
-def _varied(seconds: float) -> float:
+def _add_jitter(seconds: float) -> float:
     """Return a random duration between half of ``seconds`` and all of it."""
     return seconds * (0.5 + os.urandom(1)[0] / 512)
 
 
-def _rest(seconds: float, deadline: Deadline, hint: str | None) -> Flow[None]:
+def _sleep(seconds: float, deadline: Deadline, hint: str | None) -> Flow[None]:
     remaining = deadline.remaining()
     if remaining is not None and remaining <= seconds:
         raise deadline.error("the request could not be completed", hint=hint)

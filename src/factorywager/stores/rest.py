@@ -11,16 +11,16 @@ from ..errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from ..flow import Deadline, Flow
 from ..model import Info, Ref
 from ..model.named_tuple import NamedTuple
-from ..transports.http import LARGEST_BODY, Client, Http, Reply
-from .remote import Quiet, insist
+from ..transports.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
+from .remote import Throttle, send_with_retries
 from .store import Terms
 
-_ERRORS: Final = 400
-_UNKNOWN: Final = 401
-_REJECTING: Final = (400, 401, 403)  # OAuth answers wrong credentials with 400 (RFC 6749 §5.2)
+_FIRST_ERROR_STATUS: Final = 400
+_UNAUTHORIZED: Final = 401
+_REJECTION_STATUSES: Final = (400, 401, 403)  # OAuth answers wrong credentials with 400 (RFC 6749 §5.2)
 
 
-class Answer(NamedTuple):
+class RestResponse(NamedTuple):
     """One response, or the reason why there is none.
 
     Attributes:
@@ -46,9 +46,9 @@ class Answer(NamedTuple):
     final: bool = False
 
     @classmethod
-    def of(
+    def parse(
         cls, status: int, raw: bytes | bytearray, kind: Callable[[Mapping[str, Any]], object] = lambda _error: None
-    ) -> Answer:
+    ) -> RestResponse:
         """The answer with this status and body.  A body that is not JSON comes from a program in between, as a proxy.
 
         Args:
@@ -60,28 +60,28 @@ class Answer(NamedTuple):
             body = None
         if not isinstance(body, dict):
             return cls(status, "NotJson", {})
-        if status < _ERRORS:
+        if status < _FIRST_ERROR_STATUS:
             return cls(status, "", body)
         error = body.get("error")
         found = kind(error) if isinstance(error, dict) else None
         return cls(status, found if isinstance(found, str) else str(status), {})
 
     @property
-    def done(self) -> bool:
+    def ok(self) -> bool:
         return not self.kind and self.failure is None
 
     @property
     def rejection(self) -> str | None:
         """For a login's answer: the service's code if it rejected the credentials, which deletes offline copies."""
-        return self.kind if self.status in _REJECTING else None
+        return self.kind if self.status in _REJECTION_STATUSES else None
 
     @property
-    def passing(self) -> bool:
+    def retryable(self) -> bool:
         """Whether the failure is temporary, so that the same request may succeed if it is sent again."""
         return self.failure is not None or (not self.final and (self.status >= 500 or self.status == 429))
 
 
-Translate: TypeAlias = Callable[[Answer], StoreError]
+ErrorTranslator: TypeAlias = Callable[[RestResponse], StoreError]
 
 
 class ServiceErrors:
@@ -109,26 +109,26 @@ class ServiceErrors:
         self._store = store
         self._service = service
         self._meanings = meanings
-        self._refused = refused
-        self._away = away
+        self._rejected_hint = refused
+        self._unavailable_hint = away
 
-    def __call__(self, answer: Answer) -> StoreError:
-        error = answer.failure or self._meant(answer)
+    def __call__(self, answer: RestResponse) -> StoreError:
+        error = answer.failure or self._make_error(answer)
         error.store = self._store
         error.native = answer.kind or None
         return error
 
-    def _meant(self, answer: Answer) -> StoreError:
+    def _make_error(self, answer: RestResponse) -> StoreError:
         meaning = self._meanings.get(answer.kind) or self._meanings.get(answer.status)
         if meaning is not None:
             error, message, hint = meaning
             return error(message, hint=hint)
-        if answer.passing or answer.status >= 500:
-            return UnavailableError.for_now(f"{self._service} is temporarily unavailable", hint=self._away)
-        return PlatformError(f"{self._service} rejected the request", hint=self._refused)
+        if answer.retryable or answer.status >= 500:
+            return UnavailableError.for_now(f"{self._service} is temporarily unavailable", hint=self._unavailable_hint)
+        return PlatformError(f"{self._service} rejected the request", hint=self._rejected_hint)
 
 
-class Access(Protocol):
+class RestAccess(Protocol):
     """A service's URL, and the credentials for it.
 
     Attributes:
@@ -143,7 +143,7 @@ class Access(Protocol):
         ...
 
 
-class Bearer(NamedTuple):
+class BearerAccess(NamedTuple):
     """A `RestAccess` that uses a bearer token.
 
     Attributes:
@@ -159,27 +159,27 @@ class Bearer(NamedTuple):
         return {"Authorization": f"Bearer {self.token}", **self.more, **kind}
 
 
-class Identity(Protocol):
+class RestIdentity(Protocol):
     """The user's login to a service.
 
     Attributes:
         client: has the connections, to the service and to its login.
     """
 
-    client: Client
+    client: HttpClient
 
     def where(self) -> str | None:
         """See `abilities.Remote`."""
         ...
 
-    def access(self, terms: Terms) -> Flow[Access]: ...
+    def access(self, terms: Terms) -> Flow[RestAccess]: ...
 
     def forget(self) -> None:
         """Look for the login again at the next request."""
         ...
 
 
-class Rest:
+class RestClient:
     """Sends authenticated requests. Retries temporary failures, and logs in again after a 401.
 
     Args:
@@ -190,16 +190,16 @@ class Rest:
 
     def __init__(
         self,
-        identity: Identity,
-        parsed: Callable[[int, bytearray], Answer],
-        translate: Translate,
-        largest: int = LARGEST_BODY,
+        identity: RestIdentity,
+        parse: Callable[[int, bytearray], RestResponse],
+        translate: ErrorTranslator,
+        largest: int = MAX_BODY_SIZE,
     ) -> None:
         self.identity = identity
-        self._parsed = parsed
+        self._parse = parse
         self._translate = translate
-        self._largest = largest
-        self._quiet = Quiet()
+        self._max_size = largest
+        self._throttle = Throttle()
 
     def close(self) -> None:
         """Close the connections, and forget the credentials."""
@@ -208,7 +208,7 @@ class Rest:
 
     def ask(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None, action: str = ""
-    ) -> Flow[Answer]:
+    ) -> Flow[RestResponse]:
         """The answer to a request that may be done twice; it is final.
 
         Raises:
@@ -218,36 +218,36 @@ class Rest:
         """
         given = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
 
-        def send() -> Flow[Answer]:
+        def send() -> Flow[RestResponse]:
             answer = yield from self._send(method, path, given, terms, action)
-            if answer.status == _UNKNOWN:  # the token may have expired early
+            if answer.status == _UNAUTHORIZED:  # the token may have expired early
                 self.identity.forget()
                 answer = yield from self._send(method, path, given, terms, action)
             return answer
 
-        answer, doubtful = yield from insist(send, terms.deadline, self._translate, self._quiet)
+        answer, doubtful = yield from send_with_retries(send, terms.deadline, self._translate, self._throttle)
         return answer._replace(doubtful=doubtful)
 
-    def _send(self, method: str, path: str, body: bytes | None, terms: Terms, action: str) -> Flow[Answer]:
+    def _send(self, method: str, path: str, body: bytes | None, terms: Terms, action: str) -> Flow[RestResponse]:
         access = yield from self.identity.access(terms)
-        request = Http(
+        request = HttpRequest(
             self.identity.client,
             method,
             f"{access.url}{path}",
             terms.deadline,
             headers=access.headers(action, body),
             body=body,
-            largest=self._largest,
+            largest=self._max_size,
         )
-        return (yield from _answered(request, self._parsed, terms))
+        return (yield from _send_once(request, self._parse, terms))
 
 
 class RestStore:
-    """The common part of the stores that ask with `Rest`."""
+    """The common part of the stores that ask with `RestClient`."""
 
     name: str
     lasting = True
-    _api: Rest
+    _api: RestClient
 
     def where(self) -> str | None:
         return self._api.identity.where()
@@ -260,18 +260,18 @@ class RestStore:
         return sorted({Info(*ref, self.name) for ref in refs if ref is not None and service in (None, ref.service)})
 
 
-def settled(
-    request: Callable[[], Http],
-    parsed: Callable[[int, bytearray], Answer],
+def send_unauthenticated(
+    request: Callable[[], HttpRequest],
+    parse: Callable[[int, bytearray], RestResponse],
     terms: Terms,
-    quiet: Quiet,
-    translate: Translate,
-) -> Flow[Answer]:
+    throttle: Throttle,
+    translate: ErrorTranslator,
+) -> Flow[RestResponse]:
     """The final answer to a request that needs no login, such as the login itself.
 
     Args:
         request: makes it anew for each try.
-        quiet: of the service that is asked.
+        throttle: of the service that is asked.
         translate: the error if there is no answer.
 
     Raises:
@@ -279,39 +279,41 @@ def settled(
         DeadlineError: it did not serve in time.
     """
 
-    def send() -> Flow[Answer]:
-        return _answered(request(), parsed, terms)
+    def send() -> Flow[RestResponse]:
+        return _send_once(request(), parse, terms)
 
-    return (yield from insist(send, terms.deadline, translate, quiet))[0]
+    return (yield from send_with_retries(send, terms.deadline, translate, throttle))[0]
 
 
-def page(
-    client: Client, url: str, deadline: Deadline, headers: Mapping[str, str] = MappingProxyType({})
-) -> Flow[Reply]:
+def fetch_page(
+    client: HttpClient, url: str, deadline: Deadline, headers: Mapping[str, str] = MappingProxyType({})
+) -> Flow[HttpResponse]:
     """The page at an address; a server that asks to be left alone for some seconds is asked again after that.
 
     Raises:
         UnavailableError: the server cannot be reached.
         DeadlineError: it did not answer in time, or wants more time than there is.
     """
-    quiet = Quiet()
+    throttle = Throttle()
     while True:
-        yield from quiet.keep(deadline)
-        reply: Reply = yield Http(client, "GET", url, deadline, headers=headers)
-        if reply.wait is None:
+        yield from throttle.wait(deadline)
+        reply: HttpResponse = yield HttpRequest(client, "GET", url, deadline, headers=headers)
+        if reply.retry_after is None:
             return reply
-        quiet.heed(reply.wait)
+        throttle.record_retry_after(reply.retry_after)
 
 
-def _answered(request: Http, parsed: Callable[[int, bytearray], Answer], terms: Terms) -> Flow[Answer]:
+def _send_once(
+    request: HttpRequest, parse: Callable[[int, bytearray], RestResponse], terms: Terms
+) -> Flow[RestResponse]:
     """The answer to a request, or the reason why there is none."""
     try:
-        reply: Reply = yield request
+        reply: HttpResponse = yield request
     except (UnavailableError, DeadlineError) as error:
         if terms.deadline.passed:
             raise
-        return Answer(0, "", {}, error)
-    answer = parsed(reply.status, reply.body)
+        return RestResponse(0, "", {}, error)
+    answer = parse(reply.status, reply.body)
     reply.body[:] = bytes(len(reply.body))
-    challenge = reply.headers.get("WWW-Authenticate", "") if reply.status == _UNKNOWN else ""
-    return answer._replace(wait=reply.wait, challenge=challenge)
+    challenge = reply.headers.get("WWW-Authenticate", "") if reply.status == _UNAUTHORIZED else ""
+    return answer._replace(wait=reply.retry_after, challenge=challenge)

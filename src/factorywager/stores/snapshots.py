@@ -15,29 +15,29 @@ from ..model import Change, ChangeKind, Ref
 # every entry, and a number that grows whenever it is written
 Snapshot: TypeAlias = dict[Ref, int]
 
-_SECONDS_BETWEEN_LOOKS = 0.2
+_POLL_INTERVAL = 0.2
 
 
 class SnapshotWatch:
     """A `Watch` that polls a function for snapshots."""
 
-    def __init__(self, store: str, look: Callable[[], Flow[Snapshot]]) -> None:
+    def __init__(self, store: str, poll: Callable[[], Flow[Snapshot]]) -> None:
         self._store = store
-        self._look = look
+        self._poll = poll
         self._known: Snapshot = {}
         self._pending: list[Change] = []
         self._closed = False
 
     def start(self) -> Flow[None]:
         """Take the first look: changes are reported from here on."""
-        self._known = yield from self._look()
+        self._known = yield from self._poll()
 
     def next(self) -> Flow[Change]:
         while not self._pending:
-            yield Pause(_SECONDS_BETWEEN_LOOKS)
+            yield Pause(_POLL_INTERVAL)
             if self._closed:
                 raise UnavailableError.for_now("the watch was closed", store=self._store)
-            now = yield from self._look()
+            now = yield from self._poll()
             self._pending = list(self._differences(now))
             self._known = now
         return self._pending.pop(0)

@@ -28,12 +28,21 @@ if TYPE_CHECKING:
     from .abilities import Diagnosis, Watch
     from .snapshots import Snapshot
     from .vault.store import VaultStore
-    from .whole import WholeEntry
+    from .whole import FullEntry
 
 # Abilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
 _UNCHANGED: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
 _FOREIGN: Final = ("list_foreign", "get_foreign", "delete_foreign")
-_ROUTED: Final = ("create", "get_many", "set_each", "delete_many", "list_matching", "rehearse", "watch", "examine")
+_ROUTED: Final = (
+    "create",
+    "get_many",
+    "set_each",
+    "delete_many",
+    "list_matching",
+    "check_writable",
+    "watch",
+    "examine",
+)
 
 
 def can_move(service: str) -> bool:
@@ -76,11 +85,11 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from ..transports.files.private import create_whole, make_directory, remove
+        from ..transports.files.private import create_atomically, make_directory, remove
 
         if to_vault:
             make_directory(self.directory)
-            create_whole(self._locate_mark(service), f"{service}\n".encode())
+            create_atomically(self._locate_mark(service), f"{service}\n".encode())
         else:
             remove(self._locate_mark(service))
 
@@ -169,23 +178,23 @@ class SplitKeyring:
     def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Any:
         return self._select(service).delete_many(service, names, terms)
 
-    def _rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Any:
-        return self._select(service).rehearse(service, values, terms)
+    def _check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Any:
+        return self._select(service).check_writable(service, values, terms)
 
     def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""
         from .abilities import Former
-        from .whole import WholeEntry
+        from .whole import FullEntry
 
-        def replace(old: WholeEntry | None, new: WholeEntry) -> WholeEntry:
+        def replace(old: FullEntry | None, new: FullEntry) -> FullEntry:
             assert new.present is not None
             if old is None:
                 return new
             return new._replace(created=old.created, former=() if is_protected(new.present.value) else old.former)
 
         yield from self._ensure_vault(terms)
-        wholes = [WholeEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]
-        yield from self.vault.combine(wholes, replace, terms)
+        wholes = [FullEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]
+        yield from self.vault.merge_entries(wholes, replace, terms)
 
     def _ensure_vault(self, terms: Terms) -> Flow[None]:
         """If the vault was removed, do not let a write create one whose key is in a file."""

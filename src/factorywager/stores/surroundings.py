@@ -13,10 +13,10 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
 # Returns the text of a small file, or ``None`` if it does not exist or cannot be read.
-Read: TypeAlias = Callable[[str], str | None]
+FileReader: TypeAlias = Callable[[str], str | None]
 
 
-class Surrounding(NamedTuple):
+class HostEnvironment(NamedTuple):
     """A kind of environment in which some stores cannot work.
 
     Attributes:
@@ -32,18 +32,29 @@ class Surrounding(NamedTuple):
     advice: str | None
 
 
-def here() -> list[Surrounding]:
+def detect_host_environments() -> list[HostEnvironment]:
     """Return this process's environments, innermost first; none in an ordinary login session."""
-    return places(os.environ, _read)
+    return match_host_environments(os.environ, _read)
 
 
-def places(environ: Mapping[str, str], read: Read) -> list[Surrounding]:
+def match_host_environments(environ: Mapping[str, str], read: FileReader) -> list[HostEnvironment]:
     """Like `detect_host_environments`, for the given variables and files."""
-    found = [look(environ, read) for look in (_flatpak, _snap, _container, _wsl, _ci, _ssh, _service)]
+    found = [
+        look(environ, read)
+        for look in (
+            _detect_flatpak,
+            _detect_snap,
+            _detect_container,
+            _detect_wsl,
+            _detect_ci,
+            _detect_ssh,
+            _detect_systemd_service,
+        )
+    ]
     return [place for place in found if place is not None]
 
 
-def _flatpak(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_flatpak(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     info = read("/.flatpak-info")
     if info is None:
         return None
@@ -54,15 +65,15 @@ def _flatpak(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         if granted
         else f"allow keyring access with `flatpak override --user --talk-name=org.freedesktop.secrets {app}`"
     )
-    return Surrounding("Flatpak", "in a Flatpak", "/.flatpak-info", advice)
+    return HostEnvironment("Flatpak", "in a Flatpak", "/.flatpak-info", advice)
 
 
-def _snap(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_snap(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     # other programs use $SNAP alone for their own purposes
     name = environ.get("SNAP_NAME")
     if not name or not environ.get("SNAP"):
         return None
-    return Surrounding(
+    return HostEnvironment(
         "Snap",
         "in a Snap",
         "$SNAP_NAME",
@@ -75,7 +86,7 @@ def _snap(environ: Mapping[str, str], read: Read) -> Surrounding | None:
 _NO_CONTAINERS: Final = frozenset({"flatpak", "snap", "wsl"})
 
 
-def _container(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_container(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     kind = environ.get("container", "")
     systemd = (read("/run/systemd/container") or "").strip()
     if kind and kind not in _NO_CONTAINERS:
@@ -89,7 +100,7 @@ def _container(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         if not files:
             return None
         mark = files[0]
-    return Surrounding(
+    return HostEnvironment(
         "container",
         "in a container",
         mark,
@@ -98,14 +109,14 @@ def _container(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     )
 
 
-def _wsl(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_wsl(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     if environ.get("WSL_DISTRO_NAME"):
         mark = "$WSL_DISTRO_NAME"
     elif "microsoft" in (read("/proc/sys/kernel/osrelease") or "").lower():
         mark = "/proc/sys/kernel/osrelease"
     else:
         return None
-    return Surrounding(
+    return HostEnvironment(
         "WSL",
         "in WSL",
         mark,
@@ -127,11 +138,11 @@ _CI: Final = (
 )
 
 
-def _ci(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_ci(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     marks = [name for name in _CI if environ.get(name, "").lower() not in ("", "0", "false")]
     if not marks:
         return None
-    return Surrounding(
+    return HostEnvironment(
         "CI",
         "in CI",
         f"${marks[0]}",
@@ -140,12 +151,12 @@ def _ci(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     )
 
 
-def _ssh(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_ssh(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     marks = [name for name in ("SSH_CONNECTION", "SSH_TTY") if environ.get(name)]
     if not marks:
         return None
     unlock = " and unlock it in this terminal with `fw vault unlock`" if sys.platform == "linux" else ""
-    return Surrounding(
+    return HostEnvironment(
         "SSH",
         "over SSH",
         f"${marks[0]}",
@@ -154,11 +165,11 @@ def _ssh(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     )
 
 
-def _service(environ: Mapping[str, str], read: Read) -> Surrounding | None:
+def _detect_systemd_service(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     # $INVOCATION_ID is also set below the user's own systemd, in a login session; there the other two are set as well
     if not environ.get("INVOCATION_ID") or environ.get("XDG_RUNTIME_DIR") or environ.get("DBUS_SESSION_BUS_ADDRESS"):
         return None
-    return Surrounding(
+    return HostEnvironment(
         "systemd service",
         "in a systemd service without a login session",
         "$INVOCATION_ID",

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
 
-class WholeEntry(NamedTuple):
+class FullEntry(NamedTuple):
     """One secret, with its dates and all its versions.
 
     Attributes:
@@ -34,24 +34,24 @@ class WholeEntry(NamedTuple):
 
 
 # Takes the existing entry (or ``None``) and the incoming one. Returns the entry to store, or ``None`` for no change.
-Decide: TypeAlias = Callable[[WholeEntry | None, WholeEntry], WholeEntry | None]
+MergeFunction: TypeAlias = Callable[[FullEntry | None, FullEntry], FullEntry | None]
 
 
 @runtime_checkable
-class Copies(Protocol):
+class TransfersFullEntries(Protocol):
     """Can export and import secrets together with their dates and all their versions.
 
     .. versionadded:: 1.4
     """
 
-    def snapshot(self, terms: Terms) -> Flow[Iterator[WholeEntry]]:
+    def snapshot(self, terms: Terms) -> Flow[Iterator[FullEntry]]:
         """Every entry, as all of them are at this moment; each is read when it is asked for."""
         ...
 
-    def wholes(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[WholeEntry | None]]:
+    def get_full_entries(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[FullEntry | None]]:
         """These entries; ``None`` for an absent one."""
         ...
 
-    def combine(self, given: Sequence[WholeEntry], decide: Decide, terms: Terms) -> Flow[None]:
+    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
         """Make entries what ``decide`` returns, as one change; it may be called more than once."""
         ...

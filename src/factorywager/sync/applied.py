@@ -6,20 +6,20 @@ import os
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..flow import Flow, Work
-from ..ledger.fingerprints import SHOWN, Fingerprints
+from ..ledger.fingerprints import SHOWN_DIGITS, Fingerprints
 from ..ledger.journal import Codec
-from ..ledger.records import Room
+from ..ledger.records import JournalKind
 from ..model.stored_format import StoredFormat
 from ..stores.vault.translate import FAILURES
 from ..transports.files.private import create_private, discard
-from .merging import LastInStep
+from .merging import SyncedState
 
 if TYPE_CHECKING:
     from ..ledger.journal import Journal
-    from ..ledger.records import Records
+    from ..ledger.records import JournalReader
 
 
-class Applied(NamedTuple):
+class AppliedChange(NamedTuple):
     """One entry that a run changes in one of the two stores.
 
     Attributes:
@@ -35,21 +35,21 @@ class Applied(NamedTuple):
     there: bool
     before: str | None
     after: str | None
-    known: LastInStep | None
+    known: SyncedState | None
     key: str | None = None
 
 
-def _encode(item: Applied) -> dict[str, Any]:
+def _encode(item: AppliedChange) -> dict[str, Any]:
     return {field: each for field, each in item._asdict().items() if field != "key" or each is not None}
 
 
-def _decode(document: dict[str, Any]) -> Applied:
+def _decode(document: dict[str, Any]) -> AppliedChange:
     known = document["known"]
-    return Applied(**document | {"known": None if known is None else LastInStep(*known)})
+    return AppliedChange(**document | {"known": None if known is None else SyncedState(*known)})
 
 
 FORMAT: Final = StoredFormat("the sync history", 1)
-ROOM: Final = Room("syncs", "sync", Codec(FORMAT, _encode, _decode))
+JOURNAL_KIND: Final = JournalKind("syncs", "sync", Codec(FORMAT, _encode, _decode))
 
 
 class SyncAttempt:
@@ -64,11 +64,11 @@ class SyncAttempt:
         pairing: the remote's key.
     """
 
-    def __init__(self, records: Records[Applied], prints: Fingerprints, pairing: str) -> None:
-        self._path = f"{records.directory}{os.sep}begun-{prints.of('attempt', pairing.encode())[:SHOWN]}"
+    def __init__(self, records: JournalReader[AppliedChange], prints: Fingerprints, pairing: str) -> None:
+        self._path = f"{records.directory}{os.sep}begun-{prints.of('attempt', pairing.encode())[:SHOWN_DIGITS]}"
         self._deadline = records.terms().deadline
 
-    def begin(self, latest: Journal[Applied] | None, now: int) -> Flow[None]:
+    def begin(self, latest: Journal[AppliedChange] | None, now: int) -> Flow[None]:
         """Note a run that begins, and the one before it."""
         text = f"{now} {'' if latest is None else latest.identity}".encode()
 
@@ -82,7 +82,7 @@ class SyncAttempt:
         """Forget it: it has ended, or the user knows of it.  At once, so that a canceled task does so too."""
         discard(self._path)
 
-    def vain(self, latest: Journal[Applied] | None) -> int | None:
+    def find_aborted_start(self, latest: Journal[AppliedChange] | None) -> int | None:
         """The beginning of a run that was interrupted before it changed anything, if there was one since ``latest``."""
         try:
             with open(self._path, encoding="ascii") as file:

@@ -7,46 +7,46 @@ from json import dumps, loads
 from typing import Final
 
 from ..flow import Flow
-from ..ledger.records import Records
+from ..ledger.records import JournalReader
 from ..model import Ref, Secret
 from ..model.stored_format import StoredFormat
 from ..stores.store import PLAIN
-from .applied import Applied
-from .merging import LastInStep
+from .applied import AppliedChange
+from .merging import SyncedState
 
 FORMAT: Final = StoredFormat("the sync state", 1)
-NUMBER: Final = Ref("base", "format")
+FORMAT_REF: Final = Ref("base", "format")
 
 
-class Base:
+class SyncBase:
     """The merge base for one remote.
 
     Args:
         records: whose vault holds it; writing needs their lock.
     """
 
-    def __init__(self, records: Records[Applied], pairing: str) -> None:
+    def __init__(self, records: JournalReader[AppliedChange], pairing: str) -> None:
         self.records = records
         self._service = f"base/{pairing}"
         self._place = Ref("places", pairing)
 
-    def read(self) -> Flow[dict[str, LastInStep]]:
+    def read(self) -> Flow[dict[str, SyncedState]]:
         """The entries in step, by name; none before the first run."""
         held = yield from self.records.vault.get_many(self._service, None, self.records.terms())
-        return {name: LastInStep(*loads(value.reveal())) for name, value in held.items()}
+        return {name: SyncedState(*loads(value.reveal())) for name, value in held.items()}
 
     def place(self) -> Flow[str | None]:
         """The place of the other store's entries then; ``None`` if it is not known."""
         found = yield from self.records.vault.get(self._place, self.records.terms())
         return None if found is None else found.reveal()
 
-    def move(self, place: str) -> Flow[None]:
+    def set_place(self, place: str) -> Flow[None]:
         """Remember a new place; the entries in step with the earlier one are forgotten by then."""
         terms = self.records.terms()
-        yield from self.records.vault.set(NUMBER, Secret(str(FORMAT.number)), terms, PLAIN)
+        yield from self.records.vault.set(FORMAT_REF, Secret(str(FORMAT.number)), terms, PLAIN)
         yield from self.records.vault.set(self._place, Secret(place), terms, PLAIN)
 
-    def write(self, name: str, known: LastInStep | None) -> Flow[None]:
+    def write(self, name: str, known: SyncedState | None) -> Flow[None]:
         """Remember that an entry is in step, or that it is in neither store."""
         ref, terms = Ref(self._service, name), self.records.terms()
         if known is None:
@@ -54,7 +54,7 @@ class Base:
         else:
             yield from self.records.vault.set(ref, Secret(dumps(known)), terms, PLAIN)
 
-    def mend(self, known: Mapping[str, LastInStep | None]) -> Flow[None]:
+    def write_many(self, known: Mapping[str, SyncedState | None]) -> Flow[None]:
         """Do the same as `write`, for many."""
         if not known:
             return
@@ -65,9 +65,9 @@ class Base:
         yield from self.records.vault.delete_many(self._service, [each for each in known if each not in values], terms)
 
 
-def check_number(records: Records[Applied]) -> Flow[None]:
+def check_format(records: JournalReader[AppliedChange]) -> Flow[None]:
     """
     Raises:
         UnavailableError: a later version remembers these pairings.
     """
-    FORMAT.checked_record((yield from records.vault.get(NUMBER, records.terms())))
+    FORMAT.check_version_record((yield from records.vault.get(FORMAT_REF, records.terms())))

@@ -16,29 +16,29 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..stores.store import PLAIN
-from .merging import LastInStep
+from .merging import SyncedState
 
 if TYPE_CHECKING:
-    from ..ledger.records import Records
-    from .applied import Applied
-    from .side import Side, SideState
+    from ..ledger.records import JournalReader
+    from .applied import AppliedChange
+    from .side import SideState, SyncSide
 
-_KEPT: Final = 500  # runs; a copy that is older shares no moment with the other side
-_MARKED: Final = 40  # runs that a mark names, for a home that was restored beside a store that was not
+_MAX_RUNS: Final = 500  # runs; a copy that is older shares no moment with the other side
+_RUNS_PER_MARK: Final = 40  # runs that a mark names, for a home that was restored beside a store that was not
 _OPEN: Final = "~"  # after a run's name in a mark: the run had not ended when the copy was made
 
-DOUBTFUL: Final = LastInStep("", "", "")
+NO_COMMON_STATE: Final = SyncedState("", "", "")
 """In the place of a common state, if there is none: neither side holds it, so that different values are a conflict."""
 
 
-class Seen(NamedTuple):
+class RunsSeen(NamedTuple):
     """The number of runs that each side has seen; ``None`` for a side that has seen none of those that are known."""
 
     here: int | None
     there: int | None
 
 
-class Common(NamedTuple):
+class CommonState(NamedTuple):
     """The state with which the merge compares both sides.
 
     Attributes:
@@ -46,11 +46,11 @@ class Common(NamedTuple):
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
     """
 
-    known: Mapping[str, LastInStep]
+    known: Mapping[str, SyncedState]
     older: str | None
 
 
-class Course:
+class SyncHistory:
     """The earlier syncs with one remote.
 
     Args:
@@ -58,15 +58,15 @@ class Course:
         here, there: the sides; those that keep no marks count as having seen every run.
     """
 
-    def __init__(self, records: Records[Applied], pairing: str, here: Side, there: Side) -> None:
+    def __init__(self, records: JournalReader[AppliedChange], pairing: str, here: SyncSide, there: SyncSide) -> None:
         self._records = records
         self._service = f"runs/{pairing}"
         self._ended = Ref("ended", pairing)
         self._sides = (here, there)
         self._runs: list[str] = []
-        self._seen = Seen(0, 0)
+        self._seen = RunsSeen(0, 0)
         self._ahead = [False, False]  # sides that have seen runs of which these records know nothing
-        self._state: Mapping[str, LastInStep] = {}  # the entries in step at the latest moment that both have seen
+        self._state: Mapping[str, SyncedState] = {}  # the entries in step at the latest moment that both have seen
         self._has_begun = False
         self.is_marked = False
 
@@ -79,8 +79,8 @@ class Course:
         seen, marks = [], []
         for side in self._sides:
             marks.append((yield from side.mark()) if side.keeps_marks else None)
-            seen.append(self._reached(marks[-1], last) if side.keeps_marks else len(self._runs))
-        self._seen = Seen(*seen)
+            seen.append(self._count_runs_seen(marks[-1], last) if side.keeps_marks else len(self._runs))
+        self._seen = RunsSeen(*seen)
         self._ahead = [mark is not None and mark.split()[-1].removesuffix(_OPEN) not in self._runs for mark in marks]
         self.is_marked = bool(self._runs) and all(
             mark is not None and mark.endswith(self._runs[-1])
@@ -89,8 +89,8 @@ class Course:
         )
 
     def common(
-        self, known: Mapping[str, LastInStep], here: Mapping[str, SideState], there: Mapping[str, SideState]
-    ) -> Flow[Common]:
+        self, known: Mapping[str, SyncedState], here: Mapping[str, SideState], there: Mapping[str, SideState]
+    ) -> Flow[CommonState]:
         """The state that both sides have in common.
 
         Args:
@@ -100,21 +100,21 @@ class Course:
         every = len(self._runs)
         if self._seen == (every, every):
             self._state = known
-            return Common(self._without_rewritten(known, here, there), None)
-        before = yield from self._before()
-        found = common(before, known, here, there, self._seen)
+            return CommonState(self._without_rewritten(known, here, there), None)
+        before = yield from self._read_snapshots()
+        found = find_common_state(before, known, here, there, self._seen)
         self._state = state_at(self._shared, before, known)
         if found == known:
-            return Common(self._without_rewritten(known, here, there), None)
+            return CommonState(self._without_rewritten(known, here, there), None)
         older = [name for name, seen in self._seen._asdict().items() if seen != every]
-        return Common(found, older[0] if len(older) == 1 else "both")
+        return CommonState(found, older[0] if len(older) == 1 else "both")
 
-    def went_back(self, known: Mapping[str, LastInStep], there: Mapping[str, SideState]) -> Flow[bool]:
+    def was_rolled_back(self, known: Mapping[str, SyncedState], there: Mapping[str, SideState]) -> Flow[bool]:
         """Whether the other store, which keeps no marks, has an entry again as it was before a later run."""
         changed = {name for name, each in known.items() if there.get(name) and there[name].revision != each.there}
         if not changed:
             return False
-        before = yield from self._before()
+        before = yield from self._read_snapshots()
         return any(
             former is not None and former.there == there[name].revision
             for run in before
@@ -122,11 +122,11 @@ class Course:
             if name in changed
         )
 
-    def begin(self, known: Mapping[str, LastInStep], names: Collection[str]) -> Flow[None]:
+    def begin(self, known: Mapping[str, SyncedState], names: Collection[str]) -> Flow[None]:
         """Write down the entries in step before this run that it may change, before it changes any.
 
         Args:
-            known: the result of `common`, which `Base` holds by now.
+            known: the result of `find_common_state`, which `Base` holds by now.
             names: of the entries that it may change.
         """
         vault, terms = self._records.vault, self._records.terms()
@@ -140,14 +140,14 @@ class Course:
         yield from vault.set(Ref(self._service, name), Secret(dumps(before)), terms, PLAIN)
         self._runs.append(name)
         self._has_begun = True
-        if len(self._runs) > _KEPT:
-            yield from vault.delete_many(self._service, self._runs[:-_KEPT], terms)
+        if len(self._runs) > _MAX_RUNS:
+            yield from vault.delete_many(self._service, self._runs[:-_MAX_RUNS], terms)
 
     def mark(self, end: str = _OPEN) -> Flow[None]:
         """Mark both sides as having seen the beginning of this run."""
         for side in self._sides:
             if side.keeps_marks:
-                yield from side.set_mark(" ".join(self._runs[-_MARKED:]) + end)
+                yield from side.set_mark(" ".join(self._runs[-_RUNS_PER_MARK:]) + end)
 
     def end(self) -> Flow[None]:
         """Mark both sides as having seen the whole run, if it has begun."""
@@ -163,13 +163,13 @@ class Course:
         return min(each or 0 for each in self._seen)
 
     def _without_rewritten(
-        self, known: Mapping[str, LastInStep], here: Mapping[str, SideState], there: Mapping[str, SideState]
-    ) -> Mapping[str, LastInStep]:
+        self, known: Mapping[str, SyncedState], here: Mapping[str, SideState], there: Mapping[str, SideState]
+    ) -> Mapping[str, SyncedState]:
         """The same; an entry is doubtful if a side that is ahead of these records has written its value once more."""
         if not any(self._ahead):
             return known
         return {
-            name: DOUBTFUL
+            name: NO_COMMON_STATE
             if any(
                 is_ahead
                 and name in held
@@ -181,7 +181,7 @@ class Course:
             for name, each in known.items()
         }
 
-    def _reached(self, mark: str | None, ended: str | None) -> int | None:
+    def _count_runs_seen(self, mark: str | None, ended: str | None) -> int | None:
         """The number of runs that a side with this mark has seen.
 
         Args:
@@ -197,20 +197,20 @@ class Course:
                 return at - (name != run and not was_killed)
         return None
 
-    def _before(self) -> Flow[list[dict[str, LastInStep | None]]]:
+    def _read_snapshots(self) -> Flow[list[dict[str, SyncedState | None]]]:
         """The entries in step before each run, of those that it was to change."""
         held = yield from self._records.vault.get_many(self._service, None, self._records.terms())
         said = [loads(held[run].reveal()) if run in held else {} for run in self._runs]
-        return [{name: None if each is None else LastInStep(*each) for name, each in run.items()} for run in said]
+        return [{name: None if each is None else SyncedState(*each) for name, each in run.items()} for run in said]
 
 
-def common(
-    before: Sequence[Mapping[str, LastInStep | None]],
-    known: Mapping[str, LastInStep],
+def find_common_state(
+    before: Sequence[Mapping[str, SyncedState | None]],
+    known: Mapping[str, SyncedState],
     here: Mapping[str, SideState],
     there: Mapping[str, SideState],
-    seen: Seen,
-) -> dict[str, LastInStep]:
+    seen: RunsSeen,
+) -> dict[str, SyncedState]:
     """The entries that were in step at the latest moment that both sides have seen.  No I/O.
 
     Args:
@@ -221,8 +221,11 @@ def common(
     for name in {*known, *(name for run in before for name in run)}:
         states = _states(name, before, known)
         places = [
-            (_place(states, print_, reached), print_)
-            for print_, reached in ((_print(here.get(name)), seen.here), (_print(there.get(name)), seen.there))
+            (_find_last_synced_run(states, print_, reached), print_)
+            for print_, reached in (
+                (_get_fingerprint(here.get(name)), seen.here),
+                (_get_fingerprint(there.get(name)), seen.there),
+            )
         ]
         if any(at is None for at, _ in places):
             continue
@@ -230,15 +233,15 @@ def common(
         since = [state for at, state in states if at >= (early or 0)]
         is_later = len(since) > sum(at >= (late or 0) for at, _ in states)
         # both have written it since then, even if the later one has the same value again
-        state = DOUBTFUL if is_later and print_ != _print(since[0]) else since[0]
+        state = NO_COMMON_STATE if is_later and print_ != _get_fingerprint(since[0]) else since[0]
         if state is not None:
             found[name] = state
     return found
 
 
 def state_at(
-    at: int, before: Sequence[Mapping[str, LastInStep | None]], known: Mapping[str, LastInStep]
-) -> dict[str, LastInStep]:
+    at: int, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
+) -> dict[str, SyncedState]:
     """The entries in step before a run."""
     former = {**known}
     for run in reversed(before[at:]):
@@ -247,27 +250,29 @@ def state_at(
 
 
 def _states(
-    name: str, before: Sequence[Mapping[str, LastInStep | None]], known: Mapping[str, LastInStep]
-) -> list[tuple[int, LastInStep | None]]:
+    name: str, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
+) -> list[tuple[int, SyncedState | None]]:
     """The states in which an entry was in step, in order, each with the number of the run that began after it."""
     states = [(len(before), known.get(name))]
     for at in range(len(before) - 1, -1, -1):
-        if name in before[at] and _print(before[at][name]) != _print(states[0][1]):
+        if name in before[at] and _get_fingerprint(before[at][name]) != _get_fingerprint(states[0][1]):
             states.insert(0, (at, before[at][name]))
     return states
 
 
-def _print(held: SideState | LastInStep | None) -> str | None:
+def _get_fingerprint(held: SideState | SyncedState | None) -> str | None:
     return None if held is None else held.fingerprint
 
 
-def _place(states: Sequence[tuple[int, LastInStep | None]], fingerprint: str | None, reached: int | None) -> int | None:
+def _find_last_synced_run(
+    states: Sequence[tuple[int, SyncedState | None]], fingerprint: str | None, reached: int | None
+) -> int | None:
     """The number of the run before which a side was last in step.
 
     It may have a later value than its mark shows, as after a copy that was made during a run.  Without a mark, its
     value shows the number, if it was in step only once.
     """
-    alike = [at for at, state in states if at >= (reached or 0) and _print(state) == fingerprint]
+    alike = [at for at, state in states if at >= (reached or 0) and _get_fingerprint(state) == fingerprint]
     if reached is None:
         return alike[0] if len(alike) == 1 else None
     return alike[0] if alike else reached

@@ -10,33 +10,33 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 from ..errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
 from ..flow import Flow
 from ..ledger.journal import Stage
-from ..stores.remote import each
-from .applied import Applied
-from .merging import Action, EntryChange, LastInStep
-from .side import ABSENT, OF_ONE, Side, SideState
+from ..stores.remote import map_names
+from .applied import AppliedChange
+from .merging import EntryChange, SyncAction, SyncedState
+from .side import ABSENT, PER_ENTRY_ERRORS, SideState, SyncSide
 
 if TYPE_CHECKING:
-    from ..ledger.ledger import Ledger
+    from ..ledger.ledger import JournalWriter
     from ..model import Secret
     from ..operations import Operations
-    from .base import Base
-    from .pairing import Pairing
+    from .base import SyncBase
+    from .pairing import SyncRemote
 
 T = TypeVar("T")
-_Ended: TypeAlias = tuple[dict[str, T | FactoryWagerError], StoreError | None]
+_BatchResult: TypeAlias = tuple[dict[str, T | FactoryWagerError], StoreError | None]
 
-_AT_ONCE: Final = 32  # changes between two records of the entries in step; the next run finds those of a killed one
-_ORDER: Final = (Action.PULL, Action.PUSH, Action.DELETE_HERE, Action.DELETE_THERE)
+_BATCH_SIZE: Final = 32  # changes between two records of the entries in step; the next run finds those of a killed one
+_ORDER: Final = (SyncAction.PULL, SyncAction.PUSH, SyncAction.DELETE_HERE, SyncAction.DELETE_THERE)
 
 
-class Plan(NamedTuple):
+class ChangePlan(NamedTuple):
     """The changes that would bring two stores in sync. It holds no values.
 
     Attributes:
         changes: one for each entry, also for those that are in step.
         seal: of the states of both sides: another plan has the same only if nothing has changed in between.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
-        labels, twins: see `spellings.Spellings`.
+        labels, twins: see `spellings.MatchedSpellings`.
     """
 
     changes: Sequence[EntryChange]
@@ -59,13 +59,13 @@ class SyncOutcome(NamedTuple):
         failure: the error that ended the run early.
     """
 
-    plan: Plan
+    plan: ChangePlan
     done: Sequence[EntryChange]
     failed: Mapping[str, FactoryWagerError]
     failure: StoreError | None
 
 
-class Execution:
+class PlanExecutor:
     """Applies a plan to the local store and the remote.
 
     Args:
@@ -76,7 +76,13 @@ class Execution:
     """
 
     def __init__(
-        self, operations: Operations, pairing: Pairing, here: Side, there: Side, ledger: Ledger[Applied], base: Base
+        self,
+        operations: Operations,
+        pairing: SyncRemote,
+        here: SyncSide,
+        there: SyncSide,
+        ledger: JournalWriter[AppliedChange],
+        base: SyncBase,
     ) -> None:
         self._operations = operations
         self._pairing = pairing
@@ -85,7 +91,7 @@ class Execution:
         self._ledger = ledger
         self._base = base
 
-    def run(self, plan: Plan, now: int) -> Flow[SyncOutcome]:
+    def run(self, plan: ChangePlan, now: int) -> Flow[SyncOutcome]:
         """Make the changes; the journal stays open if one failure concerns them all.
 
         Args:
@@ -97,8 +103,10 @@ class Execution:
             self._here.discard_ahead()
             self._there.discard_ahead()
 
-    def _run(self, plan: Plan, now: int) -> Flow[SyncOutcome]:
-        todo = sorted((change for change in plan.changes if change.goes), key=lambda each: _ORDER.index(each.action))
+    def _run(self, plan: ChangePlan, now: int) -> Flow[SyncOutcome]:
+        todo = sorted(
+            (change for change in plan.changes if change.will_apply), key=lambda each: _ORDER.index(each.action)
+        )
         done: list[EntryChange] = []
         failed: dict[str, FactoryWagerError] = {}
         if not todo:
@@ -113,10 +121,10 @@ class Execution:
             target = self._target(change)
             before, after = change.sides
             items.append(
-                Applied(
+                AppliedChange(
                     self._pairing.key,
                     change.name,
-                    change.action.goes_there,
+                    change.action.changes_remote,
                     before.fingerprint,
                     after.fingerprint,
                     known.get(change.name),
@@ -133,7 +141,7 @@ class Execution:
             for planned in [changes] if is_one_file else _split(changes):
                 failed |= _find_orphaned(planned, failed)
                 some = [change for change in planned if change.name not in failed]
-                bring = self._bring_together(some) if is_one_file else self._try_each(some, self._bring)
+                bring = self._apply_in_one_write(some) if is_one_file else self._try_each(some, self._apply_change)
                 ended, failure = yield from bring
                 yield from self._record(some, ended, done, failed)
                 if failure is not None:
@@ -149,24 +157,28 @@ class Execution:
         failed: dict[str, FactoryWagerError],
     ) -> Flow[None]:
         """Add the changes that were tried to ``done`` or ``failed``, and remember the entries that are in step."""
-        in_step: dict[str, LastInStep | None] = {}
+        in_step: dict[str, SyncedState | None] = {}
         for change in changes:
             state = ended.get(change.name)
             if isinstance(state, SideState):
-                goes_there = change.action.goes_there
-                in_step[change.name] = known_of(*((change.here, state) if goes_there else (state, change.there)))
+                goes_there = change.action.changes_remote
+                in_step[change.name] = make_synced_state(
+                    *((change.here, state) if goes_there else (state, change.there))
+                )
                 done.append(change)
             elif state is not None:
                 failed[change.name] = state
-        yield from self._base.mend(in_step)
+        yield from self._base.write_many(in_step)
 
-    def _source(self, change: EntryChange) -> Side:
-        return self._here if change.action.goes_there else self._there
+    def _source(self, change: EntryChange) -> SyncSide:
+        return self._here if change.action.changes_remote else self._there
 
-    def _target(self, change: EntryChange) -> Side:
-        return self._there if change.action.goes_there else self._here
+    def _target(self, change: EntryChange) -> SyncSide:
+        return self._there if change.action.changes_remote else self._here
 
-    def _try_each(self, changes: Sequence[EntryChange], step: Callable[[EntryChange], Flow[T]]) -> Flow[_Ended[T]]:
+    def _try_each(
+        self, changes: Sequence[EntryChange], step: Callable[[EntryChange], Flow[T]]
+    ) -> Flow[_BatchResult[T]]:
         """Take a step for several of one kind: at once, if that is slow and the target writes only from a known state.
 
         Returns:
@@ -180,14 +192,14 @@ class Execution:
             if not failures:
                 try:
                     ended[name] = yield from step(by_name[name])
-                except OF_ONE as error:
+                except PER_ENTRY_ERRORS as error:
                     ended[name] = error
                 except StoreError as error:
                     failures.append(error)
 
         if changes and (yield from self._target(changes[0]).revises()):
             try:
-                yield from each(list(by_name), one, self._operations.terms())
+                yield from map_names(list(by_name), one, self._operations.terms())
             except DeadlineError as error:
                 failures.append(error)
         else:
@@ -195,7 +207,7 @@ class Execution:
                 yield from one(name)
         return dict(ended), failures[0] if failures else None
 
-    def _bring_together(self, changes: Sequence[EntryChange]) -> Flow[_Ended[SideState]]:
+    def _apply_in_one_write(self, changes: Sequence[EntryChange]) -> Flow[_BatchResult[SideState]]:
         """Bring several of one kind in one write; the result is that of `_try_each`."""
         ended: dict[str, SideState | FactoryWagerError] = {}
         ready: dict[str, tuple[Secret | None, SideState]] = {}
@@ -220,7 +232,7 @@ class Execution:
                     value.wipe()
         return ended, failure
 
-    def _bring(self, change: EntryChange) -> Flow[SideState]:
+    def _apply_change(self, change: EntryChange) -> Flow[SideState]:
         """Give one side the value of the other one.
 
         Raises:
@@ -251,7 +263,7 @@ class Execution:
                 )
             if value is not None:
                 yield from target.check_limits(change.name, value)
-            if change.action is Action.PUSH:
+            if change.action is SyncAction.PUSH:
                 yield from target.own(change.name, self._pairing.identity)
         except BaseException:
             if value is not None:
@@ -260,15 +272,15 @@ class Execution:
         return value
 
 
-def find_rejected(plan: Plan, here: Side, there: Side) -> Flow[dict[str, FactoryWagerError]]:
+def find_rejected(plan: ChangePlan, here: SyncSide, there: SyncSide) -> Flow[dict[str, FactoryWagerError]]:
     """The changes that would fail because their target cannot hold the name or value; nothing is written."""
     rejected: dict[str, FactoryWagerError] = {}
-    for source, action in ((here, Action.PUSH), (there, Action.PULL)):
-        yield from source.read_ahead([each.name for each in plan.changes if each.action is action and each.goes])
+    for source, action in ((here, SyncAction.PUSH), (there, SyncAction.PULL)):
+        yield from source.read_ahead([each.name for each in plan.changes if each.action is action and each.will_apply])
     for change in plan.changes:
-        if change.action not in (Action.PUSH, Action.PULL) or not change.goes:
+        if change.action not in (SyncAction.PUSH, SyncAction.PULL) or not change.will_apply:
             continue
-        source, target = (here, there) if change.action.goes_there else (there, here)
+        source, target = (here, there) if change.action.changes_remote else (there, here)
         if (value := (yield from source.get(change.name))) is None:
             continue
         try:
@@ -288,11 +300,11 @@ def _find_orphaned(
 
 
 def _split(changes: Sequence[EntryChange]) -> list[Sequence[EntryChange]]:
-    return [changes[at : at + _AT_ONCE] for at in range(0, len(changes), _AT_ONCE)]
+    return [changes[at : at + _BATCH_SIZE] for at in range(0, len(changes), _BATCH_SIZE)]
 
 
-def known_of(here: SideState, there: SideState) -> LastInStep | None:
+def make_synced_state(here: SideState, there: SideState) -> SyncedState | None:
     """The base of an entry that is in step; ``None`` if neither side has it."""
     if here.fingerprint is None or here.revision is None or there.revision is None:
         return None
-    return LastInStep(here.fingerprint, here.revision, there.revision)
+    return SyncedState(here.fingerprint, here.revision, there.revision)

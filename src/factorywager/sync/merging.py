@@ -9,17 +9,17 @@ from typing import Any, Final, NamedTuple
 
 from ..errors import ArgumentValueError
 from ..model.suggestions import suggest_name
-from .pairing import Pairing
+from .pairing import SyncRemote
 from .side import ABSENT, ProtectedState, SideState
 
 PROTECTED: Final = "protected secrets are not synced"  # as `EntryChange.held`
 
-_FEWEST: Final = 3  # deletions that a plan may always have
-_SHARE: Final = 10  # percent of the entries that it may have beyond that
+_MIN_DELETION_LIMIT: Final = 3  # deletions that a plan may always have
+_DELETION_PERCENT: Final = 10  # percent of the entries that it may have beyond that
 _NEVER: Final[Mapping[str, datetime]] = {}
 
 
-class Action(StrEnum):
+class SyncAction(StrEnum):
     """A change that brings an entry in sync."""
 
     NONE = "none"
@@ -31,15 +31,15 @@ class Action(StrEnum):
 
     @property
     def deletes(self) -> bool:
-        return self in (Action.DELETE_HERE, Action.DELETE_THERE)
+        return self in (SyncAction.DELETE_HERE, SyncAction.DELETE_THERE)
 
     @property
-    def goes_there(self) -> bool:
+    def changes_remote(self) -> bool:
         """Whether it changes the other store."""
-        return self in (Action.PUSH, Action.DELETE_THERE)
+        return self in (SyncAction.PUSH, SyncAction.DELETE_THERE)
 
 
-class LastInStep(NamedTuple):
+class SyncedState(NamedTuple):
     """The state of an entry when it was last in sync.
 
     Attributes:
@@ -62,23 +62,23 @@ class EntryChange(NamedTuple):
     """
 
     name: str
-    action: Action
+    action: SyncAction
     here: SideState
     there: SideState
     held: str | None = None
     renamed: str | None = None
 
     @property
-    def goes(self) -> bool:
-        return self.held is None and self.action not in (Action.NONE, Action.CONFLICT)
+    def will_apply(self) -> bool:
+        return self.held is None and self.action not in (SyncAction.NONE, SyncAction.CONFLICT)
 
     @property
     def sides(self) -> tuple[SideState, SideState]:
         """The state on the side that is changed, and on the other one."""
-        return (self.there, self.here) if self.action.goes_there else (self.here, self.there)
+        return (self.there, self.here) if self.action.changes_remote else (self.here, self.there)
 
 
-class Consent(NamedTuple):
+class SyncConsent(NamedTuple):
     """The changes that the user allows beyond those that are always made.
 
     Attributes:
@@ -97,65 +97,68 @@ class Consent(NamedTuple):
     newer: Collection[str] = ()
 
     @property
-    def said(self) -> dict[str, Any]:
+    def as_json(self) -> dict[str, Any]:
         """The same as JSON values; two that allow the same are equal."""
         return {name: each if isinstance(each, int | None) else sorted(each) for name, each in self._asdict().items()}
 
 
 def merge(
-    here: Mapping[str, SideState], there: Mapping[str, SideState], base: Mapping[str, LastInStep]
+    here: Mapping[str, SideState], there: Mapping[str, SideState], base: Mapping[str, SyncedState]
 ) -> list[EntryChange]:
     """One change for every entry, by name."""
     names = sorted({*here, *there, *base})
-    return [_merged(name, here.get(name, ABSENT), there.get(name, ABSENT), base.get(name)) for name in names]
+    return [_merge_entry(name, here.get(name, ABSENT), there.get(name, ABSENT), base.get(name)) for name in names]
 
 
-def _merged(name: str, here: SideState, there: SideState, known: LastInStep | None) -> EntryChange:
+def _merge_entry(name: str, here: SideState, there: SideState, known: SyncedState | None) -> EntryChange:
     if isinstance(here, ProtectedState) or isinstance(there, ProtectedState):
-        return EntryChange(name, Action.NONE, here, there, PROTECTED)
+        return EntryChange(name, SyncAction.NONE, here, there, PROTECTED)
     if here.unreadable or there.unreadable:
-        return EntryChange(name, Action.NONE, here, there, "the value is empty or unreadable")
+        return EntryChange(name, SyncAction.NONE, here, there, "the value is empty or unreadable")
     before = None if known is None else known.fingerprint
     if here.fingerprint == there.fingerprint:
-        action = Action.NONE
+        action = SyncAction.NONE
     elif here.fingerprint == before:
-        action = Action.DELETE_HERE if there.fingerprint is None else Action.PULL
+        action = SyncAction.DELETE_HERE if there.fingerprint is None else SyncAction.PULL
     elif there.fingerprint == before:
-        action = Action.DELETE_THERE if here.fingerprint is None else Action.PUSH
+        action = SyncAction.DELETE_THERE if here.fingerprint is None else SyncAction.PUSH
     else:
-        action = Action.CONFLICT
+        action = SyncAction.CONFLICT
     return EntryChange(name, action, here, there)
 
 
-def decide(
-    change: EntryChange, consent: Consent, here: Mapping[str, datetime] = _NEVER, there: Mapping[str, datetime] = _NEVER
+def resolve_conflict(
+    change: EntryChange,
+    consent: SyncConsent,
+    here: Mapping[str, datetime] = _NEVER,
+    there: Mapping[str, datetime] = _NEVER,
 ) -> EntryChange:
     """A conflict as the user has decided it.
 
     Args:
         here, there: when the entries were written, as far as the sides know.
     """
-    if change.action is not Action.CONFLICT:
+    if change.action is not SyncAction.CONFLICT:
         return change
     if change.name in consent.newer:
         ours, theirs = here.get(change.name), there.get(change.name)
         if ours is None or theirs is None or ours == theirs:
             return change._replace(held="cannot tell which side is newer; use --here or --there")
-        return change._replace(action=Action.PUSH if ours > theirs else Action.PULL)
+        return change._replace(action=SyncAction.PUSH if ours > theirs else SyncAction.PULL)
     if change.name in consent.here:
-        return change._replace(action=Action.PUSH if change.here.fingerprint else Action.DELETE_THERE)
+        return change._replace(action=SyncAction.PUSH if change.here.fingerprint else SyncAction.DELETE_THERE)
     if change.name in consent.there:
-        return change._replace(action=Action.PULL if change.there.fingerprint else Action.DELETE_HERE)
+        return change._replace(action=SyncAction.PULL if change.there.fingerprint else SyncAction.DELETE_HERE)
     return change
 
 
-def decide_all(
+def resolve_conflicts(
     changes: Sequence[EntryChange],
-    consent: Consent,
+    consent: SyncConsent,
     here: Mapping[str, datetime] = _NEVER,
     there: Mapping[str, datetime] = _NEVER,
 ) -> list[EntryChange]:
-    """All changes, each decided as by `decide`.
+    """All changes, each decided as by `resolve_conflict`.
 
     Raises:
         ArgumentValueError: the user has decided about an entry that does not exist, or in two ways.
@@ -169,28 +172,28 @@ def decide_all(
         if name in seen:
             raise ArgumentValueError(f"{name!r} was passed to more than one of --here, --there and --newer")
         seen.add(name)
-    return [decide(change, consent, here, there) for change in changes]
+    return [resolve_conflict(change, consent, here, there) for change in changes]
 
 
-def name_anew(changes: Sequence[EntryChange]) -> list[EntryChange]:
+def detect_renames(changes: Sequence[EntryChange]) -> list[EntryChange]:
     """The same, each deletion with the new entry that has its value, if there is one: the entry was renamed."""
     new: dict[tuple[bool, str | None], str] = {}
     for change in changes:
         target, source = change.sides
-        if change.action in (Action.PULL, Action.PUSH) and target == ABSENT:
-            new.setdefault((change.action.goes_there, source.fingerprint), change.name)
+        if change.action in (SyncAction.PULL, SyncAction.PUSH) and target == ABSENT:
+            new.setdefault((change.action.changes_remote, source.fingerprint), change.name)
     return [
-        change._replace(renamed=new.pop((change.action.goes_there, change.sides[0].fingerprint), None))
+        change._replace(renamed=new.pop((change.action.changes_remote, change.sides[0].fingerprint), None))
         if change.action.deletes
         else change
         for change in changes
     ]
 
 
-def hold(
+def hold_back(
     changes: Sequence[EntryChange],
-    pairing: Pairing,
-    consent: Consent,
+    pairing: SyncRemote,
+    consent: SyncConsent,
     strangers: Collection[str],
     rotating: Collection[str],
     total: int,
@@ -203,20 +206,20 @@ def hold(
         total: how many entries were in step before.
     """
     deletions = [change for change in changes if change.action.deletes]
-    limit = max(_FEWEST, total * _SHARE // 100)
+    limit = max(_MIN_DELETION_LIMIT, total * _DELETION_PERCENT // 100)
     gone = {  # a side that has lost everything was emptied, or is not the same as before
-        Action.DELETE_HERE: not any(change.there.revision for change in changes),
-        Action.DELETE_THERE: not any(change.here.revision for change in changes),
+        SyncAction.DELETE_HERE: not any(change.there.revision for change in changes),
+        SyncAction.DELETE_THERE: not any(change.here.revision for change in changes),
     }
 
     def reason(change: EntryChange) -> str | None:  # noqa: PLR0911 - a table
         action = change.action
-        if change.held is not None or action in (Action.NONE, Action.CONFLICT):
+        if change.held is not None or action in (SyncAction.NONE, SyncAction.CONFLICT):
             return change.held
         if change.name in rotating:
             return "a rotation is in progress"
-        if not (pairing.pushes if action.goes_there else pairing.pulls):
-            return f"this remote is {'pull' if action.goes_there else 'push'}-only"
+        if not (pairing.pushes if action.changes_remote else pairing.pulls):
+            return f"this remote is {'pull' if action.changes_remote else 'push'}-only"
         if change.name in strangers and change.name not in consent.adopt:
             return "created on the remote outside this sync; use --adopt to allow changes"
         if action.deletes:

@@ -12,7 +12,7 @@ from ..project.manifest.compiled import Manifest
 _HINT: Final = 'add a [sync.NAME] table, for example with store = "openbao://HOST/MOUNT"'
 
 
-class Pairing(NamedTuple):
+class SyncRemote(NamedTuple):
     """A remote: the two services that are kept in sync, and how.
 
     Attributes:
@@ -40,7 +40,7 @@ class Pairing(NamedTuple):
         return f"{self.identity}/{self.here}"
 
 
-def pairings(manifest: Manifest, service: str) -> Mapping[str, Pairing]:
+def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
     """The pairings of a project, by name.
 
     Args:
@@ -49,10 +49,10 @@ def pairings(manifest: Manifest, service: str) -> Mapping[str, Pairing]:
     Raises:
         ArgumentValueError: two of them have an entry in common: each would undo the other's changes.
     """
-    found: dict[str, Pairing] = {}
+    found: dict[str, SyncRemote] = {}
     for name, said in manifest.sync.items():
         direction = said.get("direction", "both")
-        new = Pairing(
+        new = SyncRemote(
             name,
             f"{manifest.project}/{name}",
             said["store"],
@@ -74,7 +74,7 @@ def pairings(manifest: Manifest, service: str) -> Mapping[str, Pairing]:
     return found
 
 
-def chosen(found: Mapping[str, Pairing], name: str | None) -> Pairing:
+def select_remote(found: Mapping[str, SyncRemote], name: str | None) -> SyncRemote:
     """The one of that name; without a name, the only one.
 
     Raises:

@@ -25,8 +25,8 @@ from ..operations import Operations
 from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, RevisesMany, revised
 from ..stores.fields import ANY_OWNER
-from ..stores.provider import is_alone
-from ..stores.remote import LooksUp, each
+from ..stores.provider import is_user_store
+from ..stores.remote import LooksUpRevision, map_names
 from ..stores.spelling import ignores_case, prefers_variables
 from ..stores.store import Terms
 
@@ -64,11 +64,11 @@ class SideNames(NamedTuple):
 ABSENT: Final = SideState()
 
 # Errors that concern one entry; any other concerns all that follow as well.
-OF_ONE: Final = (ConflictError, AccessDeniedError, CorruptError, TooLongError, ArgumentError)
+PER_ENTRY_ERRORS: Final = (ConflictError, AccessDeniedError, CorruptError, TooLongError, ArgumentError)
 _UNREADABLE: Final = (AccessDeniedError, ConflictError, CorruptError)  # for which an entry is not absent
 
 
-class Side:
+class SyncSide:
     """The entries of one service.
 
     Args:
@@ -86,7 +86,7 @@ class Side:
         self._keys: dict[str, str] = {}
         self._names: dict[str, str] = {}
         self._ahead: dict[str, Secret | None] = {}
-        self._marked = marked if is_alone(operations.name) else None  # no other user reads it there
+        self._marked = marked if is_user_store(operations.name) else None  # no other user reads it there
 
     @property
     def store(self) -> str:
@@ -116,7 +116,7 @@ class Side:
         store = yield from self.operations.serving(terms)
         infos = (yield from self.operations.list(self.service)) if isinstance(store, Lists) else []
         return SideNames(
-            self._own({info.name: info for info in infos}).keys(),
+            self._to_merge_names({info.name: info for info in infos}).keys(),
             (yield from prefers_variables(store, terms, self.service)),
             ignores_case(self.store, self.service),
         )
@@ -147,9 +147,9 @@ class Side:
         found = yield from self.operations.administer(
             Verb.LIST, lambda store, terms: cast("Revises", store).revisions(self.service, terms), self.service
         )
-        revisions = self._own(found)
+        revisions = self._to_merge_names(found)
         late = [name for name, state in known.items() if revisions.get(name) != state.revision or not state.revision]
-        revisions |= yield from self._looked_up(late, known)
+        revisions |= yield from self._look_up_revisions(late, known)
         same = {
             name: known[name]
             for name, revision in revisions.items()
@@ -157,7 +157,9 @@ class Side:
         }
         values = yield from self._read([name for name in {**revisions, **known} if name not in same])
         # an entry that was deleted since the list was made is absent; one that was changed has another revision by now
-        return same | {name: _since(state, revisions.get(name), known.get(name)) for name, state in values.items()}
+        return same | {
+            name: _attach_revision(state, revisions.get(name), known.get(name)) for name, state in values.items()
+        }
 
     def get(self, name: str) -> Flow[Secret | None]:
         if name in self._ahead:
@@ -221,7 +223,7 @@ class Side:
         """Like `change`, in one write to a store that `is_one_file`.  Either all are deletions, or none is.
 
         Returns:
-            The new state of each entry, or its error of `OF_ONE`.
+            The new state of each entry, or its error of `PER_ENTRY_ERRORS`.
         """
         names = {self.ref(name).name: name for name in changes}
         left = {key: (changes[name][0], changes[name][1].revision) for key, name in names.items()}
@@ -235,7 +237,7 @@ class Side:
                     self.service,
                     *left,
                 )
-            except OF_ONE as error:  # nothing was written; try again without the entry that was the cause
+            except PER_ENTRY_ERRORS as error:  # nothing was written; try again without the entry that was the cause
                 for key in [error.name] if error.name is not None and error.name in left else list(left):
                     ended[names[key]] = error
                     del left[key]
@@ -266,11 +268,11 @@ class Side:
         assert self._marked is not None
         yield from self.operations.internally("a mark of sync").set(self._marked, Secret(text))
 
-    def strangers(self, names: list[str], owner: str) -> Flow[set[str]]:
+    def find_foreign(self, names: list[str], owner: str) -> Flow[set[str]]:
         """The entries among these that others maintain, in a store that keeps marks of that."""
         if not names or not isinstance((yield from self._serving()), KnowsOwners):
             return set()
-        marks = self._own(
+        marks = self._to_merge_names(
             (
                 yield from self.operations.administer(
                     Verb.LIST, lambda store, terms: cast("KnowsOwners", store).owners(self.service, terms), self.service
@@ -287,12 +289,12 @@ class Side:
                 Verb.SET, lambda store, terms: cast("KnowsOwners", store).own(ref, owner, terms), ref.service, ref.name
             )
 
-    def written(self) -> Flow[dict[str, datetime]]:
+    def read_modified_times(self) -> Flow[dict[str, datetime]]:
         """The time at which each entry was last written, as far as the store knows."""
         if not isinstance((yield from self._serving()), Lists):
             return {}
         infos = yield from self.operations.list(self.service)
-        return self._own({info.name: info.modified for info in infos if info.modified is not None})
+        return self._to_merge_names({info.name: info.modified for info in infos if info.modified is not None})
 
     def refused(self, names: Sequence[str], *, deletes: bool) -> Flow[set[str]]:
         """The entries among these that the user may not write, or not delete, if the store can tell beforehand."""
@@ -304,20 +306,20 @@ class Side:
             lambda store, terms: cast("KnowsRights", store).refused(self.service, full, terms, deletes=deletes),
             self.service,
         )
-        return {*self._own(dict.fromkeys(found))}
+        return {*self._to_merge_names(dict.fromkeys(found))}
 
     # --- within -----------------------------------------------------------------------------------
 
-    def _looked_up(self, names: Sequence[str], known: Mapping[str, SideState]) -> Flow[dict[str, str]]:
+    def _look_up_revisions(self, names: Sequence[str], known: Mapping[str, SideState]) -> Flow[dict[str, str]]:
         """The revisions of these entries, each asked for by its name, if the store can be asked in this way."""
-        if not names or not isinstance((yield from self._serving()), LooksUp):
+        if not names or not isinstance((yield from self._serving()), LooksUpRevision):
             return {}
 
         def look(store: object, terms: Terms) -> Flow[dict[str, str | None]]:
             def one(name: str) -> Flow[str | None]:
-                return cast("LooksUp", store).revision(self.ref(name), known[name].revision, terms)
+                return cast("LooksUpRevision", store).revision(self.ref(name), known[name].revision, terms)
 
-            return each(names, one, terms)
+            return map_names(names, one, terms)
 
         found = yield from self.operations.administer(Verb.LIST, look, self.service)
         return {name: revision for name, revision in found.items() if revision is not None}
@@ -329,7 +331,7 @@ class Side:
     def _serving(self) -> Flow[object]:
         return self.operations.serving(self.operations.terms())
 
-    def _own(self, found: Mapping[str, T]) -> dict[str, T]:
+    def _to_merge_names(self, found: Mapping[str, T]) -> dict[str, T]:
         """The same by the names of the merge, from the store's."""
         keys = {
             name.removeprefix(self._prefix): each
@@ -348,13 +350,13 @@ class Side:
         except _UNREADABLE:
             if names is None:
                 raise
-            return (yield from self._each(names))
+            return (yield from self._read_each(names))
         states = {}
         for name, value in values.items():
             states[name] = self._make_state(value)
-        return self._own(states)
+        return self._to_merge_names(states)
 
-    def _each(self, names: list[str]) -> Flow[dict[str, SideState]]:
+    def _read_each(self, names: list[str]) -> Flow[dict[str, SideState]]:
         """One by one: some may be read, and others not."""
         found = {}
         yield from self.read_ahead(names)
@@ -388,7 +390,7 @@ class Side:
             value.wipe()
 
 
-def _since(state: SideState, revision: str | None, known: SideState | None) -> SideState:
+def _attach_revision(state: SideState, revision: str | None, known: SideState | None) -> SideState:
     """A state that was read, with its revision.
 
     An entry that no list has, in a store that cannot be asked for revisions by name, has the known one if its value is

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from ..model.ref import entry_name, is_variable
-from .merging import Action, Consent, EntryChange, LastInStep
+from .merging import EntryChange, SyncAction, SyncConsent, SyncedState
 from .side import ABSENT, SideNames
 
 
@@ -26,7 +26,7 @@ class ProjectNames(NamedTuple):
     labels: Mapping[str, str]
 
 
-class Spellings(NamedTuple):
+class MatchedSpellings(NamedTuple):
     """
     Attributes:
         here, there: each side's key for a name; a name without one is its own key.
@@ -37,14 +37,14 @@ class Spellings(NamedTuple):
 
     here: Mapping[str, str]
     there: Mapping[str, str]
-    known: Mapping[str, LastInStep]
+    known: Mapping[str, SyncedState]
     twins: Mapping[str, str]
     labels: Mapping[str, str]
 
 
 def pair_spellings(
-    project: ProjectNames, here: SideNames, there: SideNames, known: Mapping[str, LastInStep]
-) -> Spellings:
+    project: ProjectNames, here: SideNames, there: SideNames, known: Mapping[str, SyncedState]
+) -> MatchedSpellings:
     """Decide which keys of the two sides are the same secret."""
     declared = {*project.labels, *project.labels.values()}
     seen = {entry_name(name): name for name in (*here.names, *there.names, *known) if is_variable(name)}
@@ -69,7 +69,7 @@ def pair_spellings(
             own[name] = found[0] if found else new
         if is_declared or len(present) > 1:
             labels[name] = variable
-    return Spellings(*keys, base, twins, labels)
+    return MatchedSpellings(*keys, base, twins, labels)
 
 
 def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
@@ -78,7 +78,7 @@ def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
     return [name for name in (entry, variable) if name in side.names]
 
 
-def translate_consent(consent: Consent, labels: Mapping[str, str], names: Collection[str]) -> Consent:
+def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Collection[str]) -> SyncConsent:
     """The same, with the names of the merge where the user gave a variable or its entry."""
     aliases = {alias: name for name, label in labels.items() if name in names for alias in (label, entry_name(label))}
 
@@ -102,7 +102,7 @@ def hold_twins(changes: Sequence[EntryChange], twins: Mapping[str, str]) -> list
     }
     return [
         change._replace(held=change.held or reasons.get(change.name))
-        if change.action is Action.PUSH and change.there == ABSENT
+        if change.action is SyncAction.PUSH and change.there == ABSENT
         else change
         for change in changes
     ]

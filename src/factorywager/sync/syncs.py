@@ -10,29 +10,38 @@ from typing import Final, NamedTuple
 
 from ..errors import ConflictError, FactoryWagerError, NotFoundError, StoreError
 from ..flow import Flow
-from ..ledger.fingerprints import SHOWN, Fingerprints
+from ..ledger.fingerprints import SHOWN_DIGITS, Fingerprints
 from ..ledger.journal import Journal, Stage
-from ..ledger.records import Records, lasting_records
+from ..ledger.records import JournalReader, open_persistent_journals
 from ..model import Ref
 from ..model.ref import SYNCS
 from ..operations import Operations
 from ..project.known_copies import forget_copy
-from ..project.team_copies import Pair, TeamCopies
-from ..rotation.rotated import ROOM as ROTATIONS
-from .applied import ROOM, Applied, SyncAttempt
-from .base import Base, check_number
-from .course import DOUBTFUL, Course
-from .execution import Execution, Plan, SyncOutcome, find_rejected, known_of
-from .merging import Action, Consent, EntryChange, LastInStep, decide_all, hold, merge, name_anew
-from .pairing import Pairing
-from .side import ABSENT, Side, SideState
-from .spellings import ProjectNames, Spellings, hold_twins, pair_spellings, translate_consent
+from ..project.team_copies import EntryPair, TeamCopies
+from ..rotation.rotated import JOURNAL_KIND as ROTATIONS
+from .applied import JOURNAL_KIND, AppliedChange, SyncAttempt
+from .base import SyncBase, check_format
+from .course import NO_COMMON_STATE, SyncHistory
+from .execution import ChangePlan, PlanExecutor, SyncOutcome, find_rejected, make_synced_state
+from .merging import (
+    EntryChange,
+    SyncAction,
+    SyncConsent,
+    SyncedState,
+    detect_renames,
+    hold_back,
+    merge,
+    resolve_conflicts,
+)
+from .pairing import SyncRemote
+from .side import ABSENT, SideState, SyncSide
+from .spellings import MatchedSpellings, ProjectNames, hold_twins, pair_spellings, translate_consent
 from .undoing import restore_entries
 
-_NONE: Final = Consent()
+_NONE: Final = SyncConsent()
 
 # Stores without a mark that are restored as a whole, and whose revisions tell each write from every other.
-_RESTORED: Final = frozenset({"openbao", "team"})
+_RESTORABLE_STORES: Final = frozenset({"openbao", "team"})
 
 
 class UndoneSync(NamedTuple):
@@ -44,25 +53,25 @@ class UndoneSync(NamedTuple):
     """
 
     begun: int
-    entries: Sequence[tuple[Applied, bool]]
+    entries: Sequence[tuple[AppliedChange, bool]]
 
 
-class _Look(NamedTuple):
+class _Comparison(NamedTuple):
     """The states of both sides, and the one that they have in common.
 
     Attributes:
         known: the entries in step at the latest moment that both sides have seen.
-        older: see `Plan`.
+        older: see `ChangePlan`.
     """
 
     here: Mapping[str, SideState]
     there: Mapping[str, SideState]
-    known: Mapping[str, LastInStep]
+    known: Mapping[str, SyncedState]
     older: str | None
-    course: Course
+    course: SyncHistory
 
 
-class Syncs:
+class Syncer:
     """Syncs the selected store with one remote.
 
     Args:
@@ -77,7 +86,7 @@ class Syncs:
         self,
         operations: Operations,
         other: Operations,
-        pairing: Pairing,
+        pairing: SyncRemote,
         now: int,
         project: ProjectNames | None = None,
         copies: TeamCopies | None = None,
@@ -85,47 +94,50 @@ class Syncs:
         self._copies = copies
         self.pairing = pairing
         self._project = project
-        self._spellings = Spellings({}, {}, {}, {}, {})  # of the latest look
+        self._spellings = MatchedSpellings({}, {}, {}, {}, {})  # of the latest look
         self._operations = operations
         self._other = other
         self._now = now
-        self._records: Records[Applied] | None = None
+        self._records: JournalReader[AppliedChange] | None = None
 
     # --- looking: nothing is written --------------------------------------------------------------
 
-    def plan(self, consent: Consent = _NONE) -> Flow[Plan]:
+    def plan(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
         """The changes that a run would make; values are read only where something has changed."""
-        records = yield from self._look()
+        records = yield from self._open_reader()
         prints = (yield from records.fingerprints()) or Fingerprints()
-        plan, _ = yield from self._plan(prints, Base(records, self.pairing.key), consent)
+        plan, _ = yield from self._plan(prints, SyncBase(records, self.pairing.key), consent)
         return plan
 
-    def rehearse(self, plan: Plan) -> Flow[dict[str, FactoryWagerError]]:
+    def check_writable(self, plan: ChangePlan) -> Flow[dict[str, FactoryWagerError]]:
         """The changes of a plan that would fail because of a store's limits, by name."""
         return find_rejected(plan, *self._spell_sides(Fingerprints()))
 
-    def plan_to_keep(self, consent: Consent = _NONE) -> Flow[Plan]:
+    def plan_for_saving(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
         """A plan whose seal `apply` knows again: the records get their key, if there is none yet."""
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         try:
-            yield from ledger.ensure()
+            yield from ledger.ensure_vault()
         finally:
             ledger.close()
         return (yield from self.plan(consent))
 
-    def runs(self) -> Flow[list[Journal[Applied]]]:
+    def runs(self) -> Flow[list[Journal[AppliedChange]]]:
         """The runs that can be undone, the earliest first."""
-        journals = yield from (yield from self._look()).journals()
+        journals = yield from (yield from self._open_reader()).journals()
         return [journal for journal in journals if journal.items[0].pairing == self.pairing.key]
 
-    def in_step(self) -> Flow[int]:
+    def count_in_sync(self) -> Flow[int]:
         """The number of entries that were in step at the last look."""
-        return len((yield from Base((yield from self._look()), self.pairing.key).read()))
+        return len((yield from SyncBase((yield from self._open_reader()), self.pairing.key).read()))
 
     # --- changing ---------------------------------------------------------------------------------
 
     def apply(
-        self, consent: Consent = _NONE, seal: str | None = None, agree: Callable[[Plan], None] = lambda plan: None
+        self,
+        consent: SyncConsent = _NONE,
+        seal: str | None = None,
+        agree: Callable[[ChangePlan], None] = lambda plan: None,
     ) -> Flow[SyncOutcome]:
         """Make a plan, and carry it out.
 
@@ -137,11 +149,11 @@ class Syncs:
             ConflictError: something has changed since that plan was made; or undoing was interrupted.
             StoreError: one of the stores cannot report its entries.
         """
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         attempt = None
         try:
-            yield from ledger.ensure()
-            journals = yield from ledger.sweep(self._now)
+            yield from ledger.ensure_vault()
+            journals = yield from ledger.drop_expired(self._now)
             attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
             yield from attempt.begin(self._latest(journals), self._now)
             for journal in journals:
@@ -151,7 +163,7 @@ class Syncs:
                     )
                 if journal.unfinished:  # what it did not do is planned again
                     yield from ledger.reach(journal, Stage.DONE)
-            base = Base(ledger.records, self.pairing.key)
+            base = SyncBase(ledger.records, self.pairing.key)
             plan, look = yield from self._plan(ledger.fingerprints, base, consent)
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
@@ -161,12 +173,12 @@ class Syncs:
             agree(plan)
             yield from self._begin(base, plan, look)
             here, there = self._spell_sides(ledger.fingerprints)
-            execution = Execution(self._operations, self.pairing, here, there, ledger, base)
+            execution = PlanExecutor(self._operations, self.pairing, here, there, ledger, base)
             outcome = yield from execution.run(plan, self._now)
             if outcome.failure is None:
                 yield from _end(look.course)
             if self._copies is not None:
-                equal = [each.name for each in plan.changes if each.action is Action.NONE and each.held is None]
+                equal = [each.name for each in plan.changes if each.action is SyncAction.NONE and each.held is None]
                 pairs = self._list_pairs([*equal, *(each.name for each in outcome.done)], here, there)
                 yield from self._copies.record_copies(pairs)
             return outcome
@@ -183,19 +195,19 @@ class Syncs:
                 undoes the one before.
             AccessDeniedError, …: an entry cannot have its former value; the others have theirs.
         """
-        ledger = yield from (yield from self._look()).hold()
+        ledger = yield from (yield from self._open_reader()).open_writer()
         try:
             latest = self._latest((yield from ledger.journals()))
             attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
-            vain = attempt.vain(latest)
+            vain = attempt.find_aborted_start(latest)
             attempt.end()
-            _refuse(latest, vain)
+            _require_undoable(latest, vain)
             assert latest is not None
             journal = yield from ledger.reach(latest, Stage.UNDOING)
-            base = Base(ledger.records, self.pairing.key)
+            base = SyncBase(ledger.records, self.pairing.key)
             sides = self._sides(ledger.fingerprints)
             look = yield from self._compare(base, *sides, journal.items)
-            yield from _remember(base, look, {item.name for item in journal.items})
+            yield from _record_run_start(base, look, {item.name for item in journal.items})
             for item in journal.items if sides[1].store == "team" else ():  # going back is no change of one side
                 forget_copy(sides[0].store, sides[0].ref(item.name))
             outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
@@ -208,13 +220,13 @@ class Syncs:
         finally:
             ledger.close()
 
-    def next_undone(self) -> Flow[Journal[Applied]]:
+    def find_run_to_undo(self) -> Flow[Journal[AppliedChange]]:
         """The run that `undo` would undo; raises the same errors, and writes nothing."""
-        records = yield from self._look()
+        records = yield from self._open_reader()
         prints = yield from records.fingerprints()
         latest = self._latest((yield from records.journals()))
-        vain = None if prints is None else SyncAttempt(records, prints, self.pairing.key).vain(latest)
-        return _refuse(latest, vain)
+        vain = None if prints is None else SyncAttempt(records, prints, self.pairing.key).find_aborted_start(latest)
+        return _require_undoable(latest, vain)
 
     def label(self, name: str) -> str:
         """What the user calls an entry: in a project, its variable."""
@@ -229,9 +241,11 @@ class Syncs:
 
     # --- planning ---------------------------------------------------------------------------------
 
-    def _compare(self, base: Base, here: Side, there: Side, undone: Sequence[Applied] = ()) -> Flow[_Look]:
+    def _compare(
+        self, base: SyncBase, here: SyncSide, there: SyncSide, undone: Sequence[AppliedChange] = ()
+    ) -> Flow[_Comparison]:
         """Read both sides, which get their keys here: for the changes in ``undone``, those that were written."""
-        known: Mapping[str, LastInStep] = yield from base.read()
+        known: Mapping[str, SyncedState] = yield from base.read()
         if self._project is not None:
             names = (yield from here.list_names()), (yield from there.list_names())
             self._spellings = pair_spellings(self._project, *names, known)
@@ -245,24 +259,24 @@ class Syncs:
         held_there = yield from there.states(
             {name: SideState(each.there, each.fingerprint) for name, each in known.items()}
         )
-        course = Course(base.records, self.pairing.key, here, there)
+        course = SyncHistory(base.records, self.pairing.key, here, there)
         yield from course.read()
         older: str | None = None
         if (yield from self._is_elsewhere(base, known, held_there)):
             known = {}
         else:
             known, older = yield from course.common(known, held_here, held_there)
-        return _Look(held_here, held_there, known, older, course)
+        return _Comparison(held_here, held_there, known, older, course)
 
-    def _plan(self, prints: Fingerprints, base: Base, consent: Consent) -> Flow[tuple[Plan, _Look]]:
+    def _plan(self, prints: Fingerprints, base: SyncBase, consent: SyncConsent) -> Flow[tuple[ChangePlan, _Comparison]]:
         here, there = self._sides(prints)
         look = yield from self._compare(base, here, there)
         held_here, held_there, known, older, course = look
         compared = known
-        if there.store in _RESTORED and (yield from course.went_back(known, held_there)):
+        if there.store in _RESTORABLE_STORES and (yield from course.was_rolled_back(known, held_there)):
             older = "there" if older is None else "both"
             compared = {**known} | {
-                name: DOUBTFUL
+                name: NO_COMMON_STATE
                 for name, each in known.items()
                 if held_there.get(name, ABSENT).fingerprint != each.fingerprint
             }
@@ -270,21 +284,25 @@ class Syncs:
             known = compared = {**known} | (yield from self._find_equal_since(look, here, there))
             look = look._replace(known=known)
         found = merge(held_here, held_there, compared)
-        seal = prints.of("plan", dumps([self.pairing, found, consent.said]).encode())[:32]
+        seal = prints.of("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
         consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
-        times = ((yield from here.written()), (yield from there.written())) if consent.newer else ()
-        changes = name_anew(decide_all(found, consent, *times))
-        there_already = [each.name for each in changes if each.action.goes_there and each.there.revision is not None]
-        strangers = yield from there.strangers(there_already, self.pairing.identity)
-        rotating = {here.get_name(key) for key in (yield from self._rotating())}
+        times = (
+            ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
+        )
+        changes = detect_renames(resolve_conflicts(found, consent, *times))
+        there_already = [
+            each.name for each in changes if each.action.changes_remote and each.there.revision is not None
+        ]
+        strangers = yield from there.find_foreign(there_already, self.pairing.identity)
+        rotating = {here.get_name(key) for key in (yield from self._find_rotating())}
         changes = hold_twins(changes, self._spellings.twins)
-        changes = hold(changes, self.pairing, consent, strangers, rotating, len(known))
+        changes = hold_back(changes, self.pairing, consent, strangers, rotating, len(known))
         for side in (here, there):
             for deletes in (False, True):
-                changes = yield from _allowed(changes, side, goes_there=side is there, deletes=deletes)
-        return Plan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
+                changes = yield from _hold_forbidden(changes, side, goes_there=side is there, deletes=deletes)
+        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
 
-    def _find_equal_since(self, look: _Look, here: Side, there: Side) -> Flow[dict[str, LastInStep]]:
+    def _find_equal_since(self, look: _Comparison, here: SyncSide, there: SyncSide) -> Flow[dict[str, SyncedState]]:
         """The common state of entries that `run` takes for unchanged on one side: a rotation may have updated both."""
         if self._copies is None:
             return {}
@@ -292,22 +310,24 @@ class Syncs:
             name
             for name in {*look.known, *(look.here.keys() & look.there.keys())}
             if look.here.get(name, ABSENT).fingerprint != look.there.get(name, ABSENT).fingerprint
-            and look.known.get(name) != DOUBTFUL
+            and look.known.get(name) != NO_COMMON_STATE
         ]
         pairs, found = self._list_pairs(names, here, there), {}
         for pair, changed in (yield from self._copies.find_changes(pairs)).items():
             name = pairs[pair]
             revision, fingerprint, _ = (look.here if changed == "team" else look.there).get(name, ABSENT)
             if fingerprint and revision and changed in ("own", "team"):
-                found[name] = LastInStep(fingerprint, *((revision, "") if changed == "team" else ("", revision)))
+                found[name] = SyncedState(fingerprint, *((revision, "") if changed == "team" else ("", revision)))
         return found
 
-    def _list_pairs(self, names: Iterable[str], here: Side, there: Side) -> dict[Pair, str]:
+    def _list_pairs(self, names: Iterable[str], here: SyncSide, there: SyncSide) -> dict[EntryPair, str]:
         """The names whose two entries are also those that `run` compares."""
         found = {self._copies.find_pair(here.ref(name), in_team=False): name for name in names} if self._copies else {}
         return {pair: name for pair, name in found.items() if pair is not None and pair.team == there.ref(name)}
 
-    def _is_elsewhere(self, base: Base, known: Mapping[str, LastInStep], held: Mapping[str, SideState]) -> Flow[bool]:
+    def _is_elsewhere(
+        self, base: SyncBase, known: Mapping[str, SyncedState], held: Mapping[str, SideState]
+    ) -> Flow[bool]:
         """Whether the other store is not the same as before, so that nothing follows from entries that it lacks."""
         if any(name in held and held[name].revision == each.there for name, each in known.items()):
             return False  # the same place, though it may be called otherwise now
@@ -316,9 +336,9 @@ class Syncs:
     def _place(self) -> Flow[str]:
         return self._sides(Fingerprints())[1].place()
 
-    def _rotating(self) -> Flow[set[str]]:
+    def _find_rotating(self) -> Flow[set[str]]:
         """The entries here whose rotation is under way: their value may not be valid yet."""
-        records = yield from lasting_records(self._operations, ROTATIONS)
+        records = yield from open_persistent_journals(self._operations, ROTATIONS)
         try:
             journals = yield from records.journals()
         finally:
@@ -328,91 +348,95 @@ class Syncs:
 
     # --- applying ---------------------------------------------------------------------------------
 
-    def _begin(self, base: Base, plan: Plan, look: _Look) -> Flow[None]:
+    def _begin(self, base: SyncBase, plan: ChangePlan, look: _Comparison) -> Flow[None]:
         """Remember the state that the plan was made from, and the entries that are in step already: both sides got the
         same value, or a killed run has brought it."""
         now = {
-            change.name: known_of(change.here, change.there)
+            change.name: make_synced_state(change.here, change.there)
             for change in plan.changes
-            if change.action is Action.NONE and change.held is None
+            if change.action is SyncAction.NONE and change.held is None
         }
         changed = {name: each for name, each in now.items() if each != look.known.get(name)}
-        yield from _remember(base, look, {*changed, *(change.name for change in plan.changes if change.goes)})
-        yield from base.mend(changed)
+        yield from _record_run_start(
+            base, look, {*changed, *(change.name for change in plan.changes if change.will_apply)}
+        )
+        yield from base.write_many(changed)
         place = yield from self._place()
         if place != (yield from base.place()):
-            yield from base.move(place)
+            yield from base.set_place(place)
 
     # --- within -----------------------------------------------------------------------------------
 
-    def _sides(self, prints: Fingerprints) -> tuple[Side, Side]:
+    def _sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
         pairing = self.pairing
         # a copy of the records has the same name for it, and other records have another
-        marked = Ref(SYNCS, f"{pairing.key}/{prints.of('mark', pairing.key.encode())[:SHOWN]}")
+        marked = Ref(SYNCS, f"{pairing.key}/{prints.of('mark', pairing.key.encode())[:SHOWN_DIGITS]}")
         return (
-            Side(self._operations, pairing.here, prints, marked=marked),
-            Side(self._other, pairing.there, prints, pairing.prefix, marked if pairing.pushes else None),
+            SyncSide(self._operations, pairing.here, prints, marked=marked),
+            SyncSide(self._other, pairing.there, prints, pairing.prefix, marked if pairing.pushes else None),
         )
 
-    def _spell_sides(self, prints: Fingerprints) -> tuple[Side, Side]:
+    def _spell_sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
         """The sides, with the keys that the latest plan was made for."""
         here, there = self._sides(prints)
         here.assign_keys(self._spellings.here)
         there.assign_keys(self._spellings.there)
         return here, there
 
-    def _latest(self, journals: Sequence[Journal[Applied]]) -> Journal[Applied] | None:
+    def _latest(self, journals: Sequence[Journal[AppliedChange]]) -> Journal[AppliedChange] | None:
         return next((each for each in reversed(journals) if each.items[0].pairing == self.pairing.key), None)
 
-    def _look(self) -> Flow[Records[Applied]]:
+    def _open_reader(self) -> Flow[JournalReader[AppliedChange]]:
         if self._records is None:
-            self._records = yield from lasting_records(self._operations, ROOM)
+            self._records = yield from open_persistent_journals(self._operations, JOURNAL_KIND)
             try:
-                yield from check_number(self._records)
+                yield from check_format(self._records)
             except BaseException:
                 self.close()
                 raise
         return self._records
 
 
-def _refuse(latest: Journal[Applied] | None, vain: int | None) -> Journal[Applied]:
+def _require_undoable(latest: Journal[AppliedChange] | None, vain: int | None) -> Journal[AppliedChange]:
     """The latest run, unless a later one began in vain."""
     if latest is None:
         raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
     if vain is not None:
         raise NotFoundError(
-            f"nothing to undo: the sync from {_time(vain)} was interrupted before it changed anything",
-            hint=f"run `fw sync undo` again to undo the earlier sync from {_time(latest.begun)}",
+            f"nothing to undo: the sync from {_format_time(vain)} was interrupted before it changed anything",
+            hint=f"run `fw sync undo` again to undo the earlier sync from {_format_time(latest.begun)}",
         )
     return latest
 
 
-def _time(seconds: int) -> str:
+def _format_time(seconds: int) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
 
 
-def _remember(base: Base, look: _Look, names: Collection[str]) -> Flow[None]:
+def _record_run_start(base: SyncBase, look: _Comparison, names: Collection[str]) -> Flow[None]:
     """Begin a run, which may change these entries, from what both sides have in common."""
     known = yield from base.read()
     former = {name: look.known.get(name) for name in {*known, *look.known} if known.get(name) != look.known.get(name)}
     if former or names or (known and not look.course.is_marked):
-        yield from base.mend(former)
+        yield from base.write_many(former)
         yield from look.course.begin(look.known, names)
         yield from look.course.mark()
 
 
-def _end(course: Course) -> Flow[None]:
+def _end(course: SyncHistory) -> Flow[None]:
     """Mark both sides as having seen a whole run; what it has done stays if that fails."""
     with suppress(StoreError):
         yield from course.end()
 
 
-def _allowed(changes: list[EntryChange], side: Side, *, goes_there: bool, deletes: bool) -> Flow[list[EntryChange]]:
+def _hold_forbidden(
+    changes: list[EntryChange], side: SyncSide, *, goes_there: bool, deletes: bool
+) -> Flow[list[EntryChange]]:
     """The same; changes that the side's store would refuse are held back."""
     names = [
         change.name
         for change in changes
-        if change.goes and (change.action.goes_there, change.action.deletes) == (goes_there, deletes)
+        if change.will_apply and (change.action.changes_remote, change.action.deletes) == (goes_there, deletes)
     ]
     refused = yield from side.refused(names, deletes=deletes)
     why = f"no permission to {'delete' if deletes else 'write'} it {'on the remote' if goes_there else 'in your store'}"

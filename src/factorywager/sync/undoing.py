@@ -6,24 +6,24 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ..errors import ConflictError, FactoryWagerError
-from .side import ABSENT, OF_ONE, Side, SideState
+from .side import ABSENT, PER_ENTRY_ERRORS, SideState, SyncSide
 
 if TYPE_CHECKING:
     from ..flow import Flow
     from ..ledger.journal import Journal
-    from ..ledger.ledger import Ledger
+    from ..ledger.ledger import JournalWriter
     from ..model import Secret
-    from .applied import Applied
-    from .base import Base
+    from .applied import AppliedChange
+    from .base import SyncBase
 
 
 def restore_entries(
-    ledger: Ledger[Applied],
-    journal: Journal[Applied],
-    base: Base,
-    sides: Sequence[Side],
+    ledger: JournalWriter[AppliedChange],
+    journal: Journal[AppliedChange],
+    base: SyncBase,
+    sides: Sequence[SyncSide],
     held: Sequence[Mapping[str, SideState]],
-) -> Flow[tuple[list[tuple[Applied, bool]], FactoryWagerError | None]]:
+) -> Flow[tuple[list[tuple[AppliedChange, bool]], FactoryWagerError | None]]:
     """Restore every entry that was not changed since the run.
 
     Args:
@@ -43,7 +43,9 @@ def restore_entries(
         if (yield from side.is_one_file()):
             own = {number: now for number, now in due.items() if journal.items[number].there == there}
             written |= yield from _restore_together(ledger, journal, side, own)
-    yield from base.mend({one.name: one.known for one in journal.items if isinstance(written.get(one.name), SideState)})
+    yield from base.write_many(
+        {one.name: one.known for one in journal.items if isinstance(written.get(one.name), SideState)}
+    )
     outcomes = []
     failure: FactoryWagerError | None = None
     for number, (item, now) in enumerate(zip(journal.items, states, strict=True)):
@@ -51,10 +53,10 @@ def restore_entries(
         if number in due:
             ended = written.get(item.name)
             if ended is None:
-                former = yield from ledger.kept(journal, str(number))
+                former = yield from ledger.read_saved(journal, str(number))
                 try:
                     ended = yield from sides[item.there].change(item.name, former, now)
-                except OF_ONE as error:
+                except PER_ENTRY_ERRORS as error:
                     ended = error
             restored = isinstance(ended, SideState)
             if not isinstance(ended, SideState | ConflictError):  # a conflict: it was changed since the look
@@ -67,14 +69,17 @@ def restore_entries(
 
 
 def _restore_together(
-    ledger: Ledger[Applied], journal: Journal[Applied], side: Side, states: Mapping[int, SideState]
+    ledger: JournalWriter[AppliedChange],
+    journal: Journal[AppliedChange],
+    side: SyncSide,
+    states: Mapping[int, SideState],
 ) -> Flow[dict[str, SideState | FactoryWagerError]]:
     """Restore the items with these numbers: first those that had a value, then those that had none."""
     writes: dict[str, tuple[Secret | None, SideState]] = {}
     deletions: dict[str, tuple[Secret | None, SideState]] = {}
     try:
         for number, now in states.items():
-            former = yield from ledger.kept(journal, str(number))
+            former = yield from ledger.read_saved(journal, str(number))
             (deletions if former is None else writes)[journal.items[number].name] = former, now
         return (yield from side.change_many(writes)) | (yield from side.change_many(deletions))
     finally:

@@ -10,23 +10,23 @@ from ..model import Secret
 if TYPE_CHECKING:
     from ..cli.session import Session
     from ..operations import Operations
-    from .team import Teams
+    from .team import TeamOperations
 
 
-def team(session: Session) -> Teams:
+def team(session: Session) -> TeamOperations:
     """The team, with its members and their access.
 
     Raises:
         ArgumentValueError: ``--store`` names another store.
     """
-    from .team import Teams
+    from .team import TeamOperations
 
-    return Teams(session.once(_operations))
+    return TeamOperations(session.get_cached(_operations))
 
 
 def ask_key_passphrase(session: Session, file: str) -> Secret:
     """The passphrase of the identity file: typed once, however often the team's file is opened."""
-    typed = session.once(_Passphrases)
+    typed = session.get_cached(_Passphrases)
     if file not in typed.by_file:
         typed.by_file[file] = session.prompts.secret(f"Passphrase for {file}")
     return Secret(typed.by_file[file].bytes)
@@ -51,4 +51,4 @@ def _operations(session: Session) -> Operations:
             "`fw team` commands only work on a team file, but --store selects another store",
             hint="remove --store, or use --store team://PATH",
         )
-    return session.another(named)
+    return session.open_store(named)

@@ -54,7 +54,7 @@ class IsolatedSecrets:
         """A forked child uses that vault, too."""
         isolation.after_fork()
 
-    def _refuse(self, what: str) -> NoReturn:
+    def _reject(self, what: str) -> NoReturn:
         self.attempts.append(what)
         raise UnavailableError(
             f"isolated_secrets blocked this test from accessing {what}",
@@ -84,7 +84,7 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
         for name in [name for name in os.environ if name.startswith(_PREFIX)]:
             del os.environ[name]
         os.environ.update(_environment(made.home))
-        _guard(made._refuse, stack)
+        _guard(made._reject, stack)
         before = isolation.begin(made.store)
         try:
             yield made
@@ -110,12 +110,12 @@ def _guard(refuse: Callable[[str], NoReturn], stack: ExitStack) -> None:
     """Close every way from this process to an OS store."""
     from ..stores.credential_manager import advapi
     from ..stores.keychain.frameworks import Frameworks
-    from ..transports.bus.requests import Call, Connect
+    from ..transports.bus.requests import BusCall, ConnectBus
 
     async def refuse_awaited(*_: Any) -> NoReturn:
         refuse("the session bus")
 
-    for request in (Connect, Call):
+    for request in (ConnectBus, BusCall):
         stack.enter_context(patch.object(request, "perform", lambda *_: refuse("the session bus")))
         stack.enter_context(patch.object(request, "perform_async", refuse_awaited))
     stack.enter_context(patch.object(Frameworks, "__init__", lambda *_: refuse("the Keychain")))

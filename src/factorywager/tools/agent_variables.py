@@ -45,7 +45,7 @@ _STORE_PREFIXES: Final = (
 )
 
 # The variables that an agent's configuration may forward: no credential, because the agent's commands inherit them.
-FORWARDED: Final = (
+FORWARDED_VARIABLES: Final = (
     *(setting.variable for setting in SETTINGS),
     BROKER_ENV,
     *f"{_SYSTEM}{_NETWORK}{_STORES}".split(),

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     from ..errors import FactoryWagerError
     from ..flow import Flow
-    from .helpers.question import FoundCredential, Question, ToolReply
+    from .helpers.question import CredentialRequest, FoundCredential, ToolReply
     from .integrations.change import Exists, LoginCall, ToolChange, ToolLogin
     from .integrations.logins import StoredLogins
 
@@ -21,7 +21,9 @@ class Tool(Protocol):
     def reads(self, words: Sequence[str]) -> bool:
         """Whether the tool writes to standard input in a call with these arguments; it is not read in any other."""
 
-    def question(self, words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+    def question(
+        self, words: Sequence[str], data: bytes, environment: Mapping[str, str]
+    ) -> CredentialRequest | ToolReply:
         """The tool's question, or at once the answer, if that needs no store.
 
         Args:
@@ -32,7 +34,7 @@ class Tool(Protocol):
             ArgumentValueError: the request is not in the tool's protocol.
         """
 
-    def answer(self, question: Question, found: FoundCredential | None) -> ToolReply:
+    def answer(self, question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
         """The store's answer in the tool's form; ``None``: the store was asked, and there is no such entry.
 
         Raises:
@@ -43,7 +45,7 @@ class Tool(Protocol):
         """The tool's form of the answer that the store could not be asked."""
 
 
-class Greets(Tool, Protocol):
+class GreetingTool(Tool, Protocol):
     """A tool that waits for a greeting, then writes a line, and then waits for the answer."""
 
     @property
@@ -54,10 +56,10 @@ class Greets(Tool, Protocol):
         """The options of ``factorywager helper`` that the tool passes within its line."""
 
 
-class Wary(Tool, Protocol):
+class ForwardingTool(Tool, Protocol):
     """A tool that may forward a prompt from someone else, as ssh does for a server."""
 
-    def is_own(self, question: Question, program: str) -> bool:
+    def is_own(self, question: CredentialRequest, program: str) -> bool:
         """Whether the question is that of the program which passes it on."""
 
 
@@ -125,7 +127,7 @@ class FindsSetting(Protocol):
         """The file that makes the tool use the store."""
 
 
-class Layered(Integrable, Protocol):
+class LayeredIntegration(Integrable, Protocol):
     """A tool that also has settings outside of its `paths`."""
 
     def plan_change(

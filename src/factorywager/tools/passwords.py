@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Final
 from ..errors import ConflictError, StoreError
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
-from ..model.ref import typed
-from ..model.settings import is_sandboxed, knows_broker
+from ..model.ref import format_ref_arguments
+from ..model.settings import has_broker_address, is_sandboxed
 from ..operations import Operations, make_unlocker
 
 if TYPE_CHECKING:
@@ -48,10 +48,10 @@ class Passwords:
             ArgumentValueError, UnavailableError: there is no such store.
         """
         from ..model.settings import may_prompt
-        from ..stores.registry import late_store
+        from ..stores.registry import open_store_lazily
 
         unlocker = make_unlocker(may_ask=may_prompt())
-        return cls(Operations(late_store(store), interactive=may_prompt(), strict=None, unlocker=unlocker))
+        return cls(Operations(open_store_lazily(store), interactive=may_prompt(), strict=None, unlocker=unlocker))
 
     def get(self, service: str, user: str) -> Flow[str | None]:
         """The password of exactly this user; ``None`` if there is none.  Behind the broker, it is a placeholder.
@@ -64,19 +64,19 @@ class Passwords:
 
             return find_placeholder([service])
         password = yield from self._get(service, user)
-        if password is None or not knows_broker():
+        if password is None or not has_broker_address():
             return password
-        from .placeholders import placeholder
+        from .placeholders import request_placeholder
 
         name, deadline = f"{user} in {service}", Deadline(self._operations.timeout)
-        return (yield from placeholder(name, password.encode(), service, deadline))
+        return (yield from request_placeholder(name, password.encode(), service, deadline))
 
     def _get(self, service: str, user: str) -> Flow[str | None]:
         ref = _ref(service, user)
         secret = yield from self._operations.get(ref)
         if secret is not None:
-            return _password(self._operations.text(ref, secret))
-        for entry in (yield from self._theirs(service, user)):
+            return _decode_password(self._operations.text(ref, secret))
+        for entry in (yield from self._list_foreign(service, user)):
             secret = yield from self._operations.get_foreign(entry)
             if secret is not None:
                 return self._operations.text((service, user), secret)
@@ -90,10 +90,13 @@ class Passwords:
         """
         if is_sandboxed():  # which knows no user names
             return "__token__", str((yield from self.get(service, "")))
-        ours = yield from self._operations.list(_name(service))
-        users = [_text(info.name) for info in sorted(ours, key=_written, reverse=True)]
+        ours = yield from self._operations.list(_encode_name(service))
+        users = [_decode_name(info.name) for info in sorted(ours, key=_by_write_time, reverse=True)]
         if not users:
-            users = [entry.name for entry in sorted((yield from self._theirs(service)), key=_written, reverse=True)]
+            users = [
+                entry.name
+                for entry in sorted((yield from self._list_foreign(service)), key=_by_write_time, reverse=True)
+            ]
         for user in users:
             password = yield from self.get(service, user)
             if password is not None:
@@ -106,8 +109,8 @@ class Passwords:
         Raises:
             StoreError: the store could not be written.
         """
-        _check_place()
-        replaced = yield from self._theirs(service, user)  # first: whatever is locked is unlocked before a change
+        _check_not_brokered()
+        replaced = yield from self._list_foreign(service, user)  # first: whatever is locked is unlocked before a change
         with password.bytes as view:
             marked = not view or view[: len(_MARK)] == _MARK.encode()
             stored = Secret(_MARK.encode() + view) if marked else Secret(view)
@@ -123,16 +126,16 @@ class Passwords:
             ConflictError: it is protected.
             StoreError: the store could not be written.
         """
-        _check_place()
+        _check_not_brokered()
         ref = _ref(service, user)
         if (yield from self._operations.find_protected(ref.service, [ref.name])):
             raise reject_deletion(self._operations, ref)
         removed = yield from self._operations.delete(ref)
-        for entry in (yield from self._theirs(service, user)):
+        for entry in (yield from self._list_foreign(service, user)):
             removed |= yield from self._operations.delete_foreign(entry)
         return removed
 
-    def _theirs(self, service: str, user: str | None = None) -> Flow[list[Foreign]]:
+    def _list_foreign(self, service: str, user: str | None = None) -> Flow[list[Foreign]]:
         if not service:
             return []  # python-keyring's entries have one
         there = yield from self._operations.list_foreign(service)
@@ -145,22 +148,23 @@ def reject_deletion(operations: Operations, ref: Ref) -> StoreError:
         ConflictError,
         "this secret is protected, so it was not deleted",
         ref,
-        hint=f"to replace its value, run `fw set {typed(ref)}`; to remove it, run `fw delete {typed(ref)}`",
+        hint=f"to replace its value, run `fw set {format_ref_arguments(ref)}`; to remove it, run `fw delete "
+        f"{format_ref_arguments(ref)}`",
     )
 
 
-def _check_place() -> None:
-    if knows_broker():
-        from .placeholders import refuse_changes
+def _check_not_brokered() -> None:
+    if has_broker_address():
+        from .placeholders import reject_changes
 
-        refuse_changes()
+        reject_changes()
 
 
 def _ref(service: str, user: str) -> Ref:
-    return Ref(_name(service), _name(user))
+    return Ref(_encode_name(service), _encode_name(user))
 
 
-def _name(text: str) -> str:
+def _encode_name(text: str) -> str:
     """A service or user name as an entry can have it."""
     if text and text.isprintable() and not text.startswith(_MARK):
         return text
@@ -169,8 +173,8 @@ def _name(text: str) -> str:
     return _MARK + quote(text, safe="", errors="surrogatepass")
 
 
-def _text(name: str) -> str:
-    """The opposite of `_name`."""
+def _decode_name(name: str) -> str:
+    """The opposite of `_encode_name`."""
     if not name.startswith(_MARK):
         return name
     from urllib.parse import unquote
@@ -178,11 +182,11 @@ def _text(name: str) -> str:
     return unquote(name[len(_MARK) :], errors="surrogatepass")
 
 
-def _password(stored: str) -> str:
+def _decode_password(stored: str) -> str:
     return stored.removeprefix(_MARK)
 
 
-def _written(entry: Info | Foreign) -> tuple[float, str]:
+def _by_write_time(entry: Info | Foreign) -> tuple[float, str]:
     """Orders entries by when they were written, and those of the same moment by name."""
     moment = entry.modified or entry.created
     return (moment.timestamp() if moment else 0.0, entry.name)

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Final, cast
 if TYPE_CHECKING:
     from .interfaces import Integrable, Tool
 
-SET_UP: Final = (
+INTEGRATION_TOOLS: Final = (
     *("git", "docker", "aws", "kubectl", "cargo", "terraform", "ansible"),
     *("npm", "pnpm", "pip", "uv", "ssh", "google", "bazel"),
 )
 # coding agents, which are set up for one project
 AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")
 # npm asks no program, pip and uv ask `factorywager-keyring`, and ssh asks `askpass`
-ANSWERED: Final = (*(tool for tool in SET_UP if tool not in ("npm", "pip", "uv", "ssh")), "askpass")
+HELPER_TOOLS: Final = (*(tool for tool in INTEGRATION_TOOLS if tool not in ("npm", "pip", "uv", "ssh")), "askpass")
 
 
 def helper(name: str) -> Tool:
@@ -26,7 +26,7 @@ def helper(name: str) -> Tool:
 def integration(name: str) -> Integrable:
     """The module that sets a tool up, or the agent."""
     if name in AGENTS:
-        from .integrations.agents import Agent
+        from .integrations.agents import AgentIntegration
 
-        return Agent(name)
+        return AgentIntegration(name)
     return cast("Integrable", import_module(f".integrations.{name}", __package__))

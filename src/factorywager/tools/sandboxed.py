@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
-from ..detection.login import without_login
+from ..detection.login import strip_login
 from ..errors import AccessDeniedError
 from ..model.settings import BROKER
 
@@ -44,10 +44,10 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
         for name, placeholder in status["placeholders"].items()
         if name in declarations
         for rule in declarations[name].requests
-        if rule.reaches(host, int(port) if port.isdigit() else 443) and not rule.parameter
+        if rule.matches_server(host, int(port) if port.isdigit() else 443) and not rule.parameter
     ]
     if not found:
-        origin = f'from = "{without_login(source)}" and ' if source else ""
+        origin = f'from = "{strip_login(source)}" and ' if source else ""
         raise AccessDeniedError(
             f"the sandbox has no credentials for {server}: none of the project's secrets has a rule for it",
             hint=f'outside the sandbox, declare a secret with {origin}requests = ["{server}/**"], run `fw allow`, '

@@ -14,26 +14,26 @@ from typing import Final, Protocol
 
 from ..errors import AuthenticationError, LockedError, PlatformError, UnavailableError
 from ..flow import Deadline
-from ..formats.age.file import LONGEST_HEADER, encode_stanza
-from ..formats.age.keys import KEY_BYTES, Stanza, decoded
+from ..formats.age.file import MAX_HEADER_SIZE, encode_stanza
+from ..formats.age.keys import KEY_BYTES, Stanza, decode_base64
 from ..formats.age.plugins import PluginIdentity, PluginRecipient
 from ..model import Secret
 from ..model.settings import PREFIX
-from .child import Child
+from .child import ChildProcess
 from .processes import Command
 from .trusted_programs import find_installed, find_recorded, list_trusted_directories
 
-PATIENCE = 60.0  # seconds that a plugin may take, which includes waiting for a touch
-UNATTENDED_PATIENCE = 10.0
+PLUGIN_TIMEOUT = 60.0  # seconds that a plugin may take, which includes waiting for a touch
+UNATTENDED_TIMEOUT = 10.0
 ATTEMPTS: Final = 3
 
 _COLUMNS: Final = 64
-_MOST_COMMANDS: Final = 100
+_MAX_COMMANDS: Final = 100
 _OK, _FAIL, _DONE = Stanza(("ok",), b""), Stanza(("fail",), b""), Stanza(("done",), b"")
 _LOCKED_OUT: Final = re.compile(r"\b(b?locked|lockout)\b", re.IGNORECASE)
 
 
-class Dialog(Protocol):
+class PluginDialog(Protocol):
     """How a plugin prompts the user. See `protection.prompts.UserPrompter`."""
 
     @property
@@ -67,7 +67,7 @@ class AgePlugin:
     def __init__(
         self,
         key: PluginRecipient | PluginIdentity,
-        dialog: Dialog | None,
+        dialog: PluginDialog | None,
         recorded: str | None = None,
         pins: dict[str, Secret] | None = None,
     ) -> None:
@@ -96,9 +96,9 @@ class AgePlugin:
         requests = [Stanza((command, self._key.text), b""), Stanza(("wrap-file-key",), key)]
         results, error = self._run("recipient-v1", requests, "recipient-stanza")
         if error is not None:
-            raise _fail(self.name, f"failed: {error}")
+            raise _make_plugin_error(self.name, f"failed: {error}")
         if not results or not all(each.arguments for each in results):
-            raise _fail(self.name, "did not encrypt the key")
+            raise _make_plugin_error(self.name, "did not encrypt the key")
         return results
 
     def unwrap_any(self, stanzas: Sequence[Stanza]) -> bytes | None:
@@ -119,14 +119,14 @@ class AgePlugin:
             results, error = self._run("identity-v1", requests, "file-key")
             if results:
                 if len(results) > 1 or len(results[0].body) != KEY_BYTES:
-                    raise _fail(self.name, "sent an invalid key")
+                    raise _make_plugin_error(self.name, "sent an invalid key")
                 self._pins.update(self._typed)
                 return results[0].body
             self._pins.clear()
             if error is None:
                 return None
             if not self._typed or self._dialog is None:
-                raise _fail(self.name, f"failed: {error}")
+                raise _make_plugin_error(self.name, f"failed: {error}")
             left -= 1
             if not left or _LOCKED_OUT.search(error):
                 raise AuthenticationError(
@@ -141,8 +141,8 @@ class AgePlugin:
         program = self.find_program()
         command = Command([program, f"--age-plugin={mode}"], environment, os.path.dirname(program))
         results, errors = [], []
-        patience = PATIENCE if self._dialog else UNATTENDED_PATIENCE
-        with self._dialog or nullcontext(), _Connection(self.name, command, patience, self._clean) as connection:
+        timeout = PLUGIN_TIMEOUT if self._dialog else UNATTENDED_TIMEOUT
+        with self._dialog or nullcontext(), _Connection(self.name, command, timeout, self._clean) as connection:
             connection.send(*requests, _DONE)
             for (kind, *arguments), body in connection.receive():
                 if kind == wanted and arguments[:1] == ["0"]:
@@ -176,9 +176,9 @@ class AgePlugin:
             self._typed[text] = known or self._dialog.ask_secret(text or "PIN")
             return Stanza(("ok",), bytes(self._typed[text].bytes))
         try:
-            yes, no, *_ = [*(self._clean(decoded(each)) for each in arguments), "Cancel"]
+            yes, no, *_ = [*(self._clean(decode_base64(each)) for each in arguments), "Cancel"]
         except ValueError:
-            raise _fail(self.name, "sent an invalid question") from None
+            raise _make_plugin_error(self.name, "sent an invalid question") from None
         return Stanza(("ok", "yes" if self._dialog.confirm(text, yes, no) else "no"), b"")
 
     def _clean(self, raw: bytes) -> str:
@@ -193,14 +193,14 @@ class AgePlugin:
 class _Connection:
     """The stanzas to and from a running plugin. Prompts do not count against its time limit."""
 
-    def __init__(self, name: str, command: Command, patience: float, clean: Callable[[bytes], str]) -> None:
+    def __init__(self, name: str, command: Command, timeout: float, clean: Callable[[bytes], str]) -> None:
         self._name = name
         self._clean = clean
         try:
-            self._child = Child(command, given="pipe", complains=True)
+            self._child = ChildProcess(command, input_source="pipe", capture_stderr=True)
         except PlatformError as error:
             raise UnavailableError.for_now(error.message, hint=f"reinstall {self._name}") from None
-        self._deadline = Deadline(patience)
+        self._deadline = Deadline(timeout)
         self._unread = b""
         self._size = 0
 
@@ -222,38 +222,38 @@ class _Connection:
     def receive(self) -> Iterator[Stanza]:
         """Yield the plugin's commands until it is done."""
         try:
-            for _ in range(_MOST_COMMANDS):
+            for _ in range(_MAX_COMMANDS):
                 head, body = self._read_line(), ""
                 if not re.fullmatch(r"->( [!-~]+)+", head):
                     break
                 while len(line := self._read_line()) == _COLUMNS:
                     body += line
-                stanza = Stanza(tuple(head.split()[1:]), decoded(body + line))
+                stanza = Stanza(tuple(head.split()[1:]), decode_base64(body + line))
                 if stanza == _DONE:
                     return
                 yield stanza
         except ValueError:
             pass
-        raise _fail(self._name, "sent an invalid reply")
+        raise _make_plugin_error(self._name, "sent an invalid reply")
 
     def _read_line(self) -> str:
         chunk = memoryview(bytearray(1 << 12))
         while b"\n" not in self._unread:
             size = self._child.read(chunk, self._deadline)
             if size is None:
-                raise _fail(self._name, f"did not respond within {self._deadline.seconds:g} s")
+                raise _make_plugin_error(self._name, f"did not respond within {self._deadline.seconds:g} s")
             if not size:
-                reason = self._clean(self._child.complaint.encode())
-                raise _fail(self._name, f"failed: {reason}" if reason else "exited unexpectedly")
+                reason = self._clean(self._child.error_line.encode())
+                raise _make_plugin_error(self._name, f"failed: {reason}" if reason else "exited unexpectedly")
             self._unread += chunk[:size]
             self._size += size
-            if self._size > LONGEST_HEADER:
+            if self._size > MAX_HEADER_SIZE:
                 raise ValueError("too long")
         line, _, self._unread = self._unread.partition(b"\n")
         return line.removesuffix(b"\r").decode()
 
 
-def _fail(name: str, what: str) -> UnavailableError:
+def _make_plugin_error(name: str, what: str) -> UnavailableError:
     return UnavailableError.for_now(
         f"{name} {what}", hint="check that the device is connected, and that the key works with `age`"
     )

@@ -13,12 +13,12 @@ from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
 from .files.reading import is_planted
 from .git import git
-from .processes import Run
-from .repositories import repository_of
+from .processes import RunProcess
+from .repositories import resolve_git_file
 
 _TRUNKS: Final = ("main", "master", "develop", "HEAD")
 _REMOTE: Final = "refs/remotes/origin"
-_LONGEST: Final = 64 << 20  # bytes that git may print
+_MAX_OUTPUT: Final = 64 << 20  # bytes that git may print
 _TIMEOUT: Final = 30  # seconds
 
 
@@ -45,7 +45,7 @@ class Branch(NamedTuple):
         """The paths of which one changes when the branch moves (gitrepository-layout(5))."""
         repository = os.path.join(self.top, ".git")
         with suppress(OSError):  # it is a directory
-            repository = repository_of(repository) or repository
+            repository = resolve_git_file(repository) or repository
         names = (self.ref, "refs/heads", _REMOTE, "packed-refs", "reftable")
         return [os.path.join(repository, name) for name in names]
 
@@ -84,7 +84,7 @@ def _run_git(top: str, *arguments: str, given: bytes | None = None) -> bytes | N
     """The output; ``None`` if git is missing or fails."""
     try:
         command = git(*arguments)._replace(directory=top)
-        finished = Run(command, Deadline(_TIMEOUT), given=given, longest=_LONGEST).perform()
+        finished = RunProcess(command, Deadline(_TIMEOUT), given=given, longest=_MAX_OUTPUT).perform()
     except PlatformError:
         return None
     return None if finished.status else finished.output

@@ -16,23 +16,23 @@ from types import TracebackType
 from typing import IO, TYPE_CHECKING, Final, Literal
 
 from ..flow.request import Deadline
-from .files.descriptor import make_reader, readable
+from .files.descriptor import make_reader, wait_readable
 from .start import start
 
 if TYPE_CHECKING:
     from .processes import Command
     from .windows_jobs import Job
 
-_LONGEST_COMPLAINT: Final = 1 << 16  # bytes of standard error that are kept; the rest is read and dropped
-_LAST_WAIT: Final = 10.0  # seconds for a killed process to be gone
+_MAX_STDERR: Final = 1 << 16  # bytes of standard error that are kept; the rest is read and dropped
+_KILL_TIMEOUT: Final = 10.0  # seconds for a killed process to be gone
 # CreateProcess: no console to prompt on, where a person would type into it, and no Ctrl-C of ours
-_APART: Final = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
+_DETACH_FLAGS: Final = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 _SUSPENDED: Final = 0x4 if os.name == "nt" else 0  # CREATE_SUSPENDED, until `Job.adopt`
-_LAST_WORDS: Final = 1.0  # seconds for its pipes to end, unless a program outside its group holds them
+_DRAIN_TIMEOUT: Final = 1.0  # seconds for its pipes to end, unless a program outside its group holds them
 _WARNINGS: Final = ("warning", "deprecat")  # node's, gpg's and a cluster's come before the reason of a failure
 
 
-class Child:
+class ChildProcess:
     """A subprocess that runs for the duration of a ``with`` block.
 
     Args:
@@ -50,27 +50,27 @@ class Child:
         self,
         command: Command,
         *,
-        given: bytes | Literal["pipe"] | Child | None = None,
-        complains: bool = False,
-        together: bool = False,
-        patience: float = 0.0,
+        input_source: bytes | Literal["pipe"] | ChildProcess | None = None,
+        capture_stderr: bool = False,
+        merge_stderr: bool = False,
+        exit_timeout: float = 0.0,
     ) -> None:
         program = command.argv[0]
         if not os.path.isabs(program):
             raise ValueError("expected an absolute path to the executable")
         self.name = os.path.basename(program)
-        self._patience = patience
+        self._exit_timeout = exit_timeout
         self._stopped = False
         self._collecting = threading.Lock()
-        self._complaint = bytearray()
+        self._stderr = bytearray()
         self._threads: list[threading.Thread] = []
         stdin: int | IO[bytes] = subprocess.DEVNULL
-        if isinstance(given, Child):
-            stdin = given._output
-        elif given is not None:
+        if isinstance(input_source, ChildProcess):
+            stdin = input_source._output
+        elif input_source is not None:
             stdin = subprocess.PIPE
-        errors = subprocess.STDOUT if together else subprocess.PIPE if complains else subprocess.DEVNULL
-        self._process = start(command, stdin, subprocess.PIPE, errors, flags=_APART | _SUSPENDED)
+        errors = subprocess.STDOUT if merge_stderr else subprocess.PIPE if capture_stderr else subprocess.DEVNULL
+        self._process = start(command, stdin, subprocess.PIPE, errors, flags=_DETACH_FLAGS | _SUSPENDED)
         self._job: Job | None = None
         if os.name == "nt":
             from .windows_jobs import Job
@@ -80,19 +80,19 @@ class Child:
         assert self._process.stdout is not None
         self._output: IO[bytes] = self._process.stdout
         self._read_output = make_reader(self._output.fileno())
-        self._watch = _watch(self._process.pid)
+        self._watch = _open_pidfd(self._process.pid)
         try:
             if self._watch is None:
-                self._attend()
-            if isinstance(given, bytes):
-                self._in_thread(lambda: self._give(given))
-            if complains:
-                self._in_thread(self._listen)
+                self._reap_in_thread()
+            if isinstance(input_source, bytes):
+                self._in_thread(lambda: self._feed_stdin(input_source))
+            if capture_stderr:
+                self._in_thread(self._collect_stderr)
         except BaseException:
             self.stop()
             raise
 
-    def __enter__(self) -> Child:
+    def __enter__(self) -> ChildProcess:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
@@ -107,10 +107,10 @@ class Child:
     def errors(self) -> str:
         """The beginning of its standard error; complete once the program has ended."""
         self._join()
-        return bytes(self._complaint).decode("utf-8", "replace")
+        return bytes(self._stderr).decode("utf-8", "replace")
 
     @property
-    def complaint(self) -> str:
+    def error_line(self) -> str:
         """The first line of its standard error that is no warning, nor empty; complete once the program has ended."""
         lines = [line for line in self.errors.splitlines() if line.strip()]
         return next((each for each in lines if not any(word in each.lower() for word in _WARNINGS)), "".join(lines[:1]))
@@ -125,9 +125,9 @@ class Child:
         output = self._output.fileno()
         if self._watch is None or sys.platform == "win32":
             return self._read_output(into, deadline)
-        ready = readable([output, self._watch], deadline)
+        ready = wait_readable([output, self._watch], deadline)
         if ready == [self._watch]:
-            ready = readable([output], Deadline(0))  # written between the two looks of one poll(2)
+            ready = wait_readable([output], Deadline(0))  # written between the two looks of one poll(2)
             if not ready:
                 return 0
         return os.readv(output, [into]) if ready else None
@@ -152,18 +152,18 @@ class Child:
             while done < len(rest):
                 done += self._process.stdin.write(rest[done:]) or 0
 
-    def lines(self, patience: float) -> Iterator[bytes]:
+    def lines(self, timeout: float) -> Iterator[bytes]:
         """The lines of its standard output, without their ends.
 
         Args:
-            patience: the most seconds to wait for the next bytes.
+            timeout: the most seconds to wait for the next bytes.
 
         Raises:
             DeadlineError: none came.
         """
         rest, chunk = b"", memoryview(bytearray(1 << 16))
         while True:
-            deadline = Deadline(patience)
+            deadline = Deadline(timeout)
             size = self.read(chunk, deadline)
             if size is None:
                 raise deadline.error(f"{self.name} produced no output")
@@ -174,7 +174,7 @@ class Child:
         if rest:
             yield rest
 
-    def widen(self, size: int) -> int:
+    def enlarge_pipe(self, size: int) -> int:
         """Ask for an output pipe of so many bytes; Linux gives 64 KiB otherwise (fcntl(2), F_SETPIPE_SZ).
 
         Returns:
@@ -188,12 +188,12 @@ class Child:
         return 0
 
     def wait(self, deadline: Deadline) -> int:
-        """Its exit status, once it has ended; see `Finished.status`.
+        """Its exit status, once it has ended; see `ProcessResult.status`.
 
         Raises:
             DeadlineError: it has not ended in time.
         """
-        status = self._ended(deadline)
+        status = self._wait_for_status(deadline)
         if status is None:
             raise deadline.error(f"{self.name} did not exit")
         return status
@@ -204,13 +204,13 @@ class Child:
             return
         self._stopped = True
         try:
-            if self._process.stdin is not None and self._patience:
+            if self._process.stdin is not None and self._exit_timeout:
                 with suppress(OSError):  # it has ended: EPIPE, and EINVAL on Windows
                     self._process.stdin.close()
-                self._ended(Deadline(self._patience))
+                self._wait_for_status(Deadline(self._exit_timeout))
         finally:
             self.kill()
-            self._ended(Deadline(_LAST_WAIT))  # one in an uninterruptible wait is left to the system
+            self._wait_for_status(Deadline(_KILL_TIMEOUT))  # one in an uninterruptible wait is left to the system
             self._join()
             for pipe in (self._process.stdin, self._output, self._process.stderr):
                 if pipe is not None:
@@ -233,14 +233,14 @@ class Child:
 
     def _kill_group(self) -> None:
         if self._job is not None:
-            self._job.end()
+            self._job.terminate()
         elif sys.platform != "win32":
             with suppress(ProcessLookupError, PermissionError):  # macOS: every member has ended
                 os.killpg(self._process.pid, signal.SIGKILL)
 
-    def _attend(self) -> None:
-        """Collect the program on a thread where there is no `_watch`, and end what it has started, which may hold its
-        output open.  On macOS, a pipe that ends is the watch."""
+    def _reap_in_thread(self) -> None:
+        """Collect the program on a thread where there is no `_open_pidfd`, and end what it has started, which may hold
+        its output open.  On macOS, a pipe that ends is the watch."""
         ending = None
         if os.name != "nt":
             self._watch, ending = os.pipe()
@@ -260,14 +260,14 @@ class Child:
                 os.close(ending)
             raise
 
-    def _ended(self, deadline: Deadline) -> int | None:
+    def _wait_for_status(self, deadline: Deadline) -> int | None:
         if self._watch is None:
             try:
                 return self._process.wait(deadline.remaining())
             except subprocess.TimeoutExpired:
                 return None
         if self._process.returncode is None:
-            if not readable([self._watch], deadline):
+            if not wait_readable([self._watch], deadline):
                 return None
             with self._collecting:
                 self._kill()  # whatever it has started, while the number is still its own
@@ -276,29 +276,29 @@ class Child:
 
     def _join(self) -> None:
         for thread in self._threads:
-            thread.join(_LAST_WORDS)
+            thread.join(_DRAIN_TIMEOUT)
 
     def _in_thread(self, function: Callable[[], None]) -> None:
         thread = threading.Thread(target=function, name=f"factorywager-{self.name}", daemon=True)
         thread.start()
         self._threads.append(thread)
 
-    def _give(self, data: bytes) -> None:
+    def _feed_stdin(self, data: bytes) -> None:
         """Write its standard input, on a thread: the program may answer before it has read everything."""
         assert self._process.stdin is not None
         with suppress(OSError, ValueError):  # it has ended; its exit status shows why
             with self._process.stdin:
                 self.write(data)
 
-    def _listen(self) -> None:
+    def _collect_stderr(self) -> None:
         """Read its standard error, on a thread: a program that complains at length must not wait for a reader."""
         assert self._process.stderr is not None
         with suppress(OSError, ValueError):
             while heard := self._process.stderr.read(1 << 12):
-                self._complaint += heard[: _LONGEST_COMPLAINT - len(self._complaint)]
+                self._stderr += heard[: _MAX_STDERR - len(self._stderr)]
 
 
-def _watch(pid: int) -> int | None:
+def _open_pidfd(pid: int) -> int | None:
     """A descriptor that becomes readable when the process ends, before it is collected; Linux from 5.3 on."""
     if sys.platform == "linux":
         with suppress(AttributeError, OSError):

@@ -100,9 +100,9 @@ def _read_process(pid: int) -> ProcessInfo | None:
 def _run_ps(*options: str) -> list[bytes]:
     from ..errors import FactoryWagerError
     from ..flow import Deadline
-    from .processes import Command, Run
+    from .processes import Command, RunProcess
 
     with suppress(FactoryWagerError):
-        listed = Run(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform()
+        listed = RunProcess(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform()
         return listed.output.splitlines()
     return []

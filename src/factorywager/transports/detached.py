@@ -18,10 +18,10 @@ from .start import start
 STDERR: Final = 2
 
 # CreateProcess: no console that could be closed under it, and no Ctrl-C of ours
-_APART: Final = getattr(subprocess, "DETACHED_PROCESS", 0) | getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
+_DETACH_FLAGS: Final = getattr(subprocess, "DETACHED_PROCESS", 0) | getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 
 
-def hand_over(command: Command, given: memoryview, deadline: Deadline) -> int:
+def run_with_input(command: Command, given: memoryview, deadline: Deadline) -> int:
     """Give a program its standard input, and wait for its end; what it leaves running goes on.
 
     Returns:
@@ -41,14 +41,14 @@ def hand_over(command: Command, given: memoryview, deadline: Deadline) -> int:
     return process.returncode
 
 
-def leave_running(
-    command: Command, given: Sequence[bytes | memoryview], patience: float, errors: int | None = None
+def start_detached(
+    command: Command, given: Sequence[bytes | memoryview], timeout: float, errors: int | None = None
 ) -> bytes:
     """Start a program, give it its standard input, and wait until it closes its standard output.
 
     Args:
         given: its standard input, in pieces.
-        patience: seconds for that, in which it must read all of it, too.
+        timeout: seconds for that, in which it must read all of it, too.
         errors: the descriptor that becomes its standard error.
 
     Returns:
@@ -68,11 +68,11 @@ def leave_running(
         process.kill()
 
     # it may neither read nor answer, and on Windows nothing but its end interrupts a pipe
-    timer = threading.Timer(patience, end)
+    timer = threading.Timer(timeout, end)
     timer.start()
     try:
         with process.stdout as output:
-            _give(process.stdin, given)
+            _feed_stdin(process.stdin, given)
             answer = output.read()
     except BaseException:
         process.kill()
@@ -83,12 +83,12 @@ def leave_running(
         timer.join()
     if is_late.is_set():
         process.wait()
-        raise Deadline(patience).error("the background clipboard process did not respond")
+        raise Deadline(timeout).error("the background clipboard process did not respond")
     process.returncode = 0  # it is not waited for, and Python would warn of that
     return answer
 
 
-def start_until_our_end(command: Command) -> IO[bytes]:
+def start_tied_to_parent(command: Command) -> IO[bytes]:
     """Start a program on Windows whose standard input ends when this process does, or closes the returned stream.
 
     Raises:
@@ -104,7 +104,7 @@ def start_until_our_end(command: Command) -> IO[bytes]:
     return process.stdin
 
 
-def _give(stream: IO[bytes], given: Sequence[bytes | memoryview]) -> None:
+def _feed_stdin(stream: IO[bytes], given: Sequence[bytes | memoryview]) -> None:
     with suppress(OSError), stream:  # it may have ended; what it printed shows why
         for piece in given:
             done = 0
@@ -113,10 +113,10 @@ def _give(stream: IO[bytes], given: Sequence[bytes | memoryview]) -> None:
 
 
 def _start(command: Command, output: int, errors: int) -> subprocess.Popen[bytes]:
-    return start(command, subprocess.PIPE, output, errors, flags=_APART)
+    return start(command, subprocess.PIPE, output, errors, flags=_DETACH_FLAGS)
 
 
-class Companion:
+class CompanionProcess:
     """A program that goes on when this process has ended, or has become another program.
 
     It talks to this process over a socket, which is its standard input and output.  So that the program that this
@@ -142,7 +142,7 @@ class Companion:
                 self.socket.close()
                 raise
 
-    def settle(self) -> None:
+    def reap_launcher(self) -> None:
         """Wait for the process that was started, which ends at once."""
         self._process.wait()
 

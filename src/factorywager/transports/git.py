@@ -6,12 +6,12 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from .processes import Command, find
+from .processes import Command, find_program
 
 if TYPE_CHECKING:
     from ..flow import Deadline, Flow
 
-_LONGEST: Final = 64 << 20  # bytes of a committed file that is read whole
+_MAX_FILE_SIZE: Final = 64 << 20  # bytes of a committed file that is read whole
 _SETTINGS: Final = ("-c", "core.fsmonitor=false", "-c", "core.quotePath=false", "-c", "log.showSignature=false")
 _ENVIRONMENT: Final = {
     "LC_ALL": "C.UTF-8",
@@ -26,14 +26,14 @@ _ENVIRONMENT: Final = {
 
 # The variables that git sets for its hooks, and that choose the repository.  Other GIT_ variables name programs, or
 # files to write traces to.
-_OF_A_HOOK: Final = frozenset(
+_HOOK_VARIABLES: Final = frozenset(
     f"GIT_{name}"
     for name in (
         *("DIR", "INDEX_FILE", "WORK_TREE", "COMMON_DIR", "OBJECT_DIRECTORY", "ALTERNATE_OBJECT_DIRECTORIES"),
         *("QUARANTINE_PATH", "PREFIX", "NAMESPACE", "CEILING_DIRECTORIES", "DISCOVERY_ACROSS_FILESYSTEM"),
     )
 )
-_SETTINGS_OF_THE_USER: Final = ("GIT_CONFIG_",)  # such as `safe.directory`
+_CONFIG_PREFIXES: Final = ("GIT_CONFIG_",)  # such as `safe.directory`
 
 
 def git(*arguments: str, repository: str | None = None) -> Command:
@@ -47,25 +47,25 @@ def git(*arguments: str, repository: str | None = None) -> Command:
         PlatformError: git is not installed.
     """
     place = () if repository is None else (f"--git-dir={repository}",)
-    argv = [find("git", os.environ), *_SETTINGS, *place, *arguments]
+    argv = [find_program("git", os.environ), *_SETTINGS, *place, *arguments]
     return Command(argv, _environment(os.environ, own=repository is None))
 
 
-def committed_at(path: str, deadline: Deadline) -> Flow[bytes | None]:
+def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     """A file as the last commit has it; ``None`` if that does not have it."""
     from ..errors import PlatformError
-    from .processes import Run
+    from .processes import RunProcess
 
     directory, name = os.path.split(os.path.realpath(path))
     try:
         command = git("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
-        finished = yield Run(command, deadline, longest=_LONGEST)
+        finished = yield RunProcess(command, deadline, longest=_MAX_FILE_SIZE)
     except PlatformError:  # there is no git
         return None
     return None if finished.status else finished.output
 
 
-def refuse_tracked(path: str) -> None:
+def reject_tracked(path: str) -> None:
     """Refuse a path for values if git tracks it.
 
     Raises:
@@ -73,12 +73,12 @@ def refuse_tracked(path: str) -> None:
     """
     from ..errors import ConflictError, PlatformError
     from ..flow import Deadline
-    from .processes import Run
+    from .processes import RunProcess
 
     directory, name = os.path.split(os.path.realpath(path))  # a link leads to the file that will hold them
     try:
         command = git("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(directory=directory)
-        finished = Run(command, Deadline(10)).perform()
+        finished = RunProcess(command, Deadline(10)).perform()
     except PlatformError:
         return  # there is no git, so nothing is tracked
     if finished.status == 0:
@@ -92,6 +92,6 @@ def _environment(outer: Mapping[str, str], *, own: bool) -> dict[str, str]:
     kept = {
         name: value
         for name, value in outer.items()
-        if not name.startswith("GIT_") or (own and (name in _OF_A_HOOK or name.startswith(_SETTINGS_OF_THE_USER)))
+        if not name.startswith("GIT_") or (own and (name in _HOOK_VARIABLES or name.startswith(_CONFIG_PREFIXES)))
     }
     return kept | _ENVIRONMENT

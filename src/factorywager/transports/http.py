@@ -15,16 +15,16 @@ from urllib.parse import urlsplit
 
 from ..errors import ArgumentValueError, FactoryWagerError, PlatformError, StoreError, UnavailableError
 from ..flow import Deadline, Request
-from .http_connection import Connection, Endpoint, RefusedByProxyError
+from .http_connection import Endpoint, HttpConnection, RefusedByProxyError
 from .http_message import Headers, NotHttpError, TooLargeError
-from .http_network import Proxy, is_here, load_client_certificate, proxy_for, trust
-from .sockets import TLS_ENDED, TLSSocket, tls_failure
+from .http_network import Proxy, find_proxy, is_localhost, load_client_certificate, load_trusted_cas
+from .sockets import TLS_ENDED, TLSSocket, describe_tls_error
 
-LARGEST_BODY: Final = 4 * 1024 * 1024  # a Secret of Kubernetes and an entry of OpenBao hold at most 1 MiB
-_MOST_IDLE: Final = 8  # `flow.workers` has as many threads
+MAX_BODY_SIZE: Final = 4 * 1024 * 1024  # a Secret of Kubernetes and an entry of OpenBao hold at most 1 MiB
+_MAX_IDLE: Final = 8  # `flow.workers` has as many threads
 
 
-class Reply:
+class HttpResponse:
     """A server's answer, with any status, redirects included.  ``body`` may be zeroed by its reader.
 
     .. versionadded:: 1.4
@@ -41,30 +41,31 @@ class Reply:
         return f"<reply {self.status}, {len(self.body)} bytes>"
 
     @property
-    def wait(self) -> float | None:
+    def retry_after(self) -> float | None:
         """The seconds for which the server asks to be left alone (RFC 9110 §10.2.3); ``None`` if it sets no time."""
-        said = self.headers.get("Retry-After")
-        if said.isdecimal():
-            return float(said)
-        if not said:
+        header = self.headers.get("Retry-After")
+        if header.isdecimal():
+            return float(header)
+        if not header:
             return None
         from email.utils import parsedate_to_datetime
 
         try:
-            return max(0.0, parsedate_to_datetime(said).timestamp() - time.time())
+            return max(0.0, parsedate_to_datetime(header).timestamp() - time.time())
         except ValueError:
             return None
 
 
-class Client:
+class HttpClient:
     """A thread-safe pool of keep-alive connections.
 
     Args:
-        authorities: the certificate authorities to trust, in place of the system's; see `http_network.trust`.
+        authorities: the certificate authorities to trust, in place of the system's; see
+            `http_network.load_trusted_cas`.
         more_authorities: others to trust as well, in the same forms.
         certificate: a client certificate and its unencrypted key; see `http_network.load_client_certificate`.
         proxy: host and port of a proxy that is asked to CONNECT; by default the one that the environment names.
-        thorough: see `http_network.proxy_for`.
+        thorough: see `http_network.find_proxy`.
         name: for which the servers' certificates are, if not for the hosts of the URLs.
         unix_socket: the path that all ``http://`` requests go to, whatever their host.
         untrusted_hint: replaces the usual hint when a server's certificate is not trusted.
@@ -93,7 +94,7 @@ class Client:
         self._thorough = thorough
         self._name = name
         self._context: ssl.SSLContext | None = None
-        self._idle: list[Connection] = []
+        self._idle: list[HttpConnection] = []
         self._pid = os.getpid()
 
     def close(self) -> None:
@@ -105,7 +106,7 @@ class Client:
         while self._idle:
             self._idle.pop().close()
 
-    def take(self, origin: Endpoint) -> Connection:
+    def take(self, origin: Endpoint) -> HttpConnection:
         """An idle connection, or a new one that is not connected yet."""
         if self._pid != os.getpid():  # a forked child: the connections are still the parent's
             self._pid, self._idle = os.getpid(), []
@@ -119,13 +120,13 @@ class Client:
                     return connection
                 connection.close()
         if not origin.secure:
-            return Connection(origin, None, self._proxy, unix_socket=self.unix_socket)
-        proxy = self._proxy or proxy_for(origin.host, origin.port, thorough=self._thorough)
-        return Connection(origin, self._tls(), proxy, self._name)
+            return HttpConnection(origin, None, self._proxy, unix_socket=self.unix_socket)
+        proxy = self._proxy or find_proxy(origin.host, origin.port, thorough=self._thorough)
+        return HttpConnection(origin, self._tls(), proxy, self._name)
 
-    def keep(self, connection: Connection) -> None:
+    def keep(self, connection: HttpConnection) -> None:
         """Take back a connection whose reply was read to its end."""
-        if len(self._idle) < _MOST_IDLE and self._pid == os.getpid():
+        if len(self._idle) < _MAX_IDLE and self._pid == os.getpid():
             self._idle.append(connection)
         else:
             connection.close()
@@ -137,7 +138,7 @@ class Client:
             context.sslsocket_class = TLSSocket
             try:
                 for authorities in (self.authorities, *self._more_authorities):
-                    trust(context, authorities)
+                    load_trusted_cas(context, authorities)
                 if self._certificate is not None:
                     load_client_certificate(context, *self._certificate)
             except OSError as error:  # ssl.SSLError too
@@ -147,7 +148,7 @@ class Client:
         return self._context
 
 
-class Http(Request[Reply]):
+class HttpRequest(Request[HttpResponse]):
     """Send one request and read the whole reply.
 
     Args:
@@ -168,14 +169,14 @@ class Http(Request[Reply]):
 
     def __init__(
         self,
-        client: Client,
+        client: HttpClient,
         method: str,
         url: str,
         deadline: Deadline,
         *,
         headers: Mapping[str, str] | None = None,
         body: bytes | bytearray | None = None,
-        largest: int = LARGEST_BODY,
+        largest: int = MAX_BODY_SIZE,
     ) -> None:
         self._client, self._method, self._deadline = client, method, deadline
         self._headers, self._body, self._largest = headers or {}, body, largest
@@ -184,12 +185,12 @@ class Http(Request[Reply]):
     def __repr__(self) -> str:
         return f"<{self._method} request to {self._origin.host}>"
 
-    async def perform_async(self) -> Reply:
-        from ..flow.workers import in_worker
+    async def perform_async(self) -> HttpResponse:
+        from ..flow.workers import run_in_worker
 
-        return await in_worker(self.perform, self._deadline)
+        return await run_in_worker(self.perform, self._deadline)
 
-    def perform(self) -> Reply:
+    def perform(self) -> HttpResponse:
         connection = self._client.take(self._origin)
         connection.begin(self._deadline)
         failure: FactoryWagerError
@@ -202,16 +203,16 @@ class Http(Request[Reply]):
                 connection.close()
             else:
                 self._client.keep(connection)
-            return Reply(head.status, head.headers, body)
+            return HttpResponse(head.status, head.headers, body)
         except (OSError, ValueError, NotHttpError, TooLargeError) as error:
-            failure = error if isinstance(error, StoreError) else self._explained(error, sent, connection.proxy)
+            failure = error if isinstance(error, StoreError) else self._translate_error(error, sent, connection.proxy)
         except BaseException:
             connection.close()
             raise
         connection.close()
         raise failure  # outside of the handlers: the error that it replaces may quote a header
 
-    def _explained(  # noqa: PLR0911 - a table
+    def _translate_error(  # noqa: PLR0911 - a table
         self, error: Exception, sent: bool, proxy: Proxy | None
     ) -> FactoryWagerError:
         """The error to raise in place of the library's, whose text may quote what was sent or received."""
@@ -222,22 +223,22 @@ class Http(Request[Reply]):
             hint = "check the proxy in HTTPS_PROXY, or add the host to NO_PROXY to connect directly"
             if proxy.variable not in ("", "HTTPS_PROXY"):
                 hint = f"check the proxy in {proxy.variable}"
-        elif self._origin.secure and not sent and not is_here(self._origin.host):
+        elif self._origin.secure and not sent and not is_localhost(self._origin.host):
             hint = "if your network requires a proxy, set HTTPS_PROXY=http://HOST:PORT"
         if isinstance(error, TimeoutError):
             return self._deadline.error(f"{host} did not respond", hint=hint)
         if isinstance(error, RefusedByProxyError):
-            return error.explained(host, hint)
+            return error.translate(host, hint)
         if isinstance(error, ssl.SSLCertVerificationError):
             hint = self._client.untrusted_hint or (
                 "if the certificate is signed by a private CA, point to the CA's PEM file, for example with "
                 "SSL_CERT_FILE"
             )
-            return PlatformError(tls_failure(error, host), hint=hint)
+            return PlatformError(describe_tls_error(error, host), hint=hint)
         if isinstance(error, TLS_ENDED):
             return UnavailableError.for_now(f"request to {host} failed: the server closed the connection", hint=hint)
         if isinstance(error, ssl.SSLError):
-            return PlatformError(tls_failure(error, host))
+            return PlatformError(describe_tls_error(error, host))
         if isinstance(error, TooLargeError):
             return PlatformError(f"the response from {host} is larger than {self._largest} bytes")
         if isinstance(error, NotHttpError):

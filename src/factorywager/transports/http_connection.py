@@ -1,4 +1,4 @@
-"""`Connection`: one HTTP/1.1 connection, direct or through a proxy, whose every wait is under a deadline."""
+"""`HttpConnection`: one HTTP/1.1 connection, direct or through a proxy, whose every wait is under a deadline."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from typing import Any, Final, NamedTuple
 
 from ..errors import FactoryWagerError, PlatformError, UnavailableError
 from ..flow import Deadline
-from .http_message import Head, Incoming, request_head
+from .http_message import ReceiveBuffer, ResponseHead, encode_request_head
 from .http_network import Proxy
-from .sockets import Socket, dial, dial_unix, plain
+from .sockets import Socket, dial, dial_unix, encode_hostname
 
 _Selector: Final = getattr(
     selectors, "PollSelector", selectors.SelectSelector
@@ -37,7 +37,7 @@ class RefusedByProxyError(OSError):
         super().__init__()
         self.status = status
 
-    def explained(self, host: str, hint: str | None) -> FactoryWagerError:
+    def translate(self, host: str, hint: str | None) -> FactoryWagerError:
         """The error to raise in its place."""
         what = f"cannot connect to {host}: the proxy returned HTTP {self.status}"
         if self.status >= 500:
@@ -47,7 +47,7 @@ class RefusedByProxyError(OSError):
         return PlatformError(what, hint=hint)
 
 
-class Connection:
+class HttpConnection:
     """Connects when the first request is made.
 
     Args:
@@ -75,7 +75,7 @@ class Connection:
         self._context = context
         self._deadline = Deadline(None)
         self._sock: Any = None
-        self._incoming: Incoming
+        self._incoming: ReceiveBuffer
 
     def begin(self, deadline: Deadline) -> None:
         """Put everything from now on under this deadline."""
@@ -95,14 +95,14 @@ class Connection:
         """
         secure, _, port = self.origin
         host = self._host if port == (443 if secure else 80) else f"{self._host}:{port}"
-        head = request_head(method, target, host, headers, None if body is None else len(body))
+        head = encode_request_head(method, target, host, headers, None if body is None else len(body))
         if self._sock is None:
             self._connect()
         self._sock.sendall(head + body if body else head)
 
-    def receive(self, largest: int) -> tuple[Head, bytearray]:
+    def receive(self, largest: int) -> tuple[ResponseHead, bytearray]:
         """The reply to it, whose body has at most so many bytes."""
-        head = Head(self._incoming)
+        head = ResponseHead(self._incoming)
         return head, head.body(self._incoming, largest)
 
     def _connect(self) -> None:
@@ -113,19 +113,19 @@ class Connection:
             sock = self._sock = dial(host, port, self._deadline)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if self.proxy is not None:
-            self._pass(self.proxy, sock)
+            self._open_tunnel(self.proxy, sock)
         if self._context is not None:
             sock.limit()  # a handshake may take as long as the timeout of the socket that it begins on
-            self._sock = self._context.wrap_socket(sock, server_hostname=plain(self._name))
+            self._sock = self._context.wrap_socket(sock, server_hostname=encode_hostname(self._name))
             self._sock.deadline = self._deadline
-        self._incoming = Incoming(self._sock)
+        self._incoming = ReceiveBuffer(self._sock)
 
-    def _pass(self, proxy: Proxy, sock: Socket) -> None:
+    def _open_tunnel(self, proxy: Proxy, sock: Socket) -> None:
         """Have the proxy connect us (RFC 9110 §9.3.6)."""
         target = f"{self._host}:{self.origin.port}"
         login = {} if proxy.login is None else {"Proxy-Authorization": proxy.login}
-        sock.sendall(request_head("CONNECT", target, target, login, None))
-        status = Head(Incoming(sock)).status
+        sock.sendall(encode_request_head("CONNECT", target, target, login, None))
+        status = ResponseHead(ReceiveBuffer(sock)).status
         if not 200 <= status < 300:
             raise RefusedByProxyError(status)
 

@@ -12,17 +12,17 @@ from typing import Final, Protocol
 
 from .. import __version__
 
-_RECEIVED: Final = 1 << 16  # bytes at a time
-_LONGEST_LINE: Final = 1 << 16  # bytes; this limit and the next are those of `http.client`
-_MOST_FIELDS: Final = 100
+_BUFFER_SIZE: Final = 1 << 16  # bytes at a time
+_MAX_LINE: Final = 1 << 16  # bytes; this limit and the next are those of `http.client`
+_MAX_FIELDS: Final = 100
 _STATUS: Final = re.compile(rb"HTTP/([0-9]\.[0-9]) ([1-9][0-9]{2})(?: [^\x00\n-\r]*)?")
 _FIELD: Final = re.compile(r"([-!#$%&'*+.^_`|~0-9A-Za-z]+):([^\x00\n-\r]*)")
 _LENGTH: Final = re.compile(r"[0-9]{1,20}")
 _SIZE: Final = re.compile(rb"([0-9A-Fa-f]{1,20})(?:;.*|[ \t]*)\r\n")  # of a chunk, and extensions
 _TARGET: Final = re.compile(r"[!-~]+")
 _UNSENDABLE: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
-_HAVE_BODIES: Final = ("PATCH", "POST", "PUT")
-_HAVE_NONE: Final = (204, 304)
+_METHODS_WITH_BODY: Final = ("PATCH", "POST", "PUT")
+_STATUSES_WITHOUT_BODY: Final = (204, 304)
 
 
 class NotHttpError(Exception):
@@ -65,20 +65,20 @@ class Headers:
         return self._fields.items()
 
 
-class Receives(Protocol):
+class ReadableSocket(Protocol):
     """A socket."""
 
     def recv_into(self, buffer: bytearray, /) -> int: ...
 
 
-class Incoming:
+class ReceiveBuffer:
     """Buffers the bytes read from a socket. They may be secret, so they are zeroed once consumed."""
 
     __slots__ = ("_buffer", "_data", "_sock")
 
-    def __init__(self, sock: Receives) -> None:
+    def __init__(self, sock: ReadableSocket) -> None:
         self._sock = sock
-        self._buffer = bytearray(_RECEIVED)
+        self._buffer = bytearray(_BUFFER_SIZE)
         self._data = bytearray()
 
     @property
@@ -102,7 +102,7 @@ class Incoming:
         searched = 0
         while (end := self._data.find(b"\n", searched)) < 0:
             searched = len(self._data)
-            if searched > _LONGEST_LINE:
+            if searched > _MAX_LINE:
                 raise NotHttpError
             if not self._receive():
                 raise EndedEarlyError
@@ -126,7 +126,7 @@ class Incoming:
         return self.take(len(self._data))
 
 
-class Head:
+class ResponseHead:
     """The beginning of a reply.
 
     Attributes:
@@ -136,7 +136,7 @@ class Head:
 
     __slots__ = ("ends", "headers", "status")
 
-    def __init__(self, incoming: Incoming) -> None:
+    def __init__(self, incoming: ReceiveBuffer) -> None:
         while True:
             found = _STATUS.fullmatch(incoming.line())
             if found is None:
@@ -150,9 +150,9 @@ class Head:
         self.headers = Headers(fields)
         self.ends = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
 
-    def body(self, incoming: Incoming, largest: int) -> bytearray:
+    def body(self, incoming: ReceiveBuffer, largest: int) -> bytearray:
         """The bytes that follow (RFC 9112 §6.3).  Nobody asks with HEAD here."""
-        if self.status in _HAVE_NONE:
+        if self.status in _STATUSES_WITHOUT_BODY:
             return bytearray()
         coding, length = self.headers.get("transfer-encoding"), self.headers.get("content-length")
         if coding:
@@ -166,7 +166,7 @@ class Head:
         return incoming.take(int(length))
 
 
-def request_head(method: str, target: str, host: str, headers: Mapping[str, str], size: int | None) -> bytes:
+def encode_request_head(method: str, target: str, host: str, headers: Mapping[str, str], size: int | None) -> bytes:
     """The head of a request.
 
     Args:
@@ -181,7 +181,7 @@ def request_head(method: str, target: str, host: str, headers: Mapping[str, str]
         "user-agent": f"User-Agent: factorywager/{__version__}",  # web application firewalls require one
         "accept-encoding": "Accept-Encoding: identity",
     }
-    if size is not None or method in _HAVE_BODIES:
+    if size is not None or method in _METHODS_WITH_BODY:
         fields["content-length"] = f"Content-Length: {size or 0}"
     for name, value in headers.items():
         fields[name.lower()] = f"{name}: {value}"
@@ -190,7 +190,7 @@ def request_head(method: str, target: str, host: str, headers: Mapping[str, str]
     return "\r\n".join([f"{method} {target} HTTP/1.1", *fields.values(), "\r\n"]).encode("latin-1")
 
 
-def _fields(incoming: Incoming) -> dict[str, str]:
+def _fields(incoming: ReceiveBuffer) -> dict[str, str]:
     """Header fields, or those after the last chunk, by name in small letters."""
     fields: dict[str, str] = {}
     for line in _read_field_lines(incoming):
@@ -209,10 +209,10 @@ def _fields(incoming: Incoming) -> dict[str, str]:
     return fields
 
 
-def _read_field_lines(incoming: Incoming) -> list[str]:
+def _read_field_lines(incoming: ReceiveBuffer) -> list[str]:
     """The lines up to the next empty one, with continuation lines joined (RFC 9112 §5.2)."""
     lines: list[str] = []
-    for _ in range(_MOST_FIELDS + 1):
+    for _ in range(_MAX_FIELDS + 1):
         line = incoming.line().decode("latin-1")
         if not line:
             return lines
@@ -223,7 +223,7 @@ def _read_field_lines(incoming: Incoming) -> list[str]:
     raise NotHttpError
 
 
-def _chunks(incoming: Incoming, largest: int) -> bytearray:
+def _chunks(incoming: ReceiveBuffer, largest: int) -> bytearray:
     """A body in pieces, each with its size before it (RFC 9112 §7.1)."""
     body = bytearray()
     while True:

@@ -43,7 +43,7 @@ class Proxy(NamedTuple):
         return f"<proxy {self.host}:{self.port}>"
 
 
-def proxy_for(host: str, port: int, *, thorough: bool) -> Proxy | None:
+def find_proxy(host: str, port: int, *, thorough: bool) -> Proxy | None:
     """The proxy through which a server is reached with TLS; ``None`` if there is none, or none for this server.
 
     Args:
@@ -53,24 +53,24 @@ def proxy_for(host: str, port: int, *, thorough: bool) -> Proxy | None:
     Raises:
         ArgumentValueError: it is named in a way that cannot be used.
     """
-    url, exceptions = named_proxy(os.environ)
+    url, exceptions = read_proxy_variables(os.environ)
     if url is None and thorough and sys.platform in ("darwin", "win32"):
         from urllib.request import getproxies, proxy_bypass
 
         url = None if proxy_bypass(host) else getproxies().get("https")
-    if not url or is_spared(host, port, exceptions) or (not thorough and is_here(host)):
+    if not url or matches_no_proxy(host, port, exceptions) or (not thorough and is_localhost(host)):
         return None
-    return parsed(url, "HTTPS_PROXY")
+    return parse_proxy_url(url, "HTTPS_PROXY")
 
 
-def named_proxy(environment: Mapping[str, str], scheme: str = "https") -> tuple[str | None, str]:
+def read_proxy_variables(environment: Mapping[str, str], scheme: str = "https") -> tuple[str | None, str]:
     """The URL of the proxy that an environment names for a scheme, if it does, and the servers that are spared."""
     named = {name.lower(): text for name, text in environment.items() if text and name.lower().endswith("_proxy")}
     named |= {name: text for name, text in environment.items() if text and name in named}  # small letters come first
-    return named.get(f"{scheme}_proxy") or _for_all(named), named.get("no_proxy", "")
+    return named.get(f"{scheme}_proxy") or _get_all_proxy(named), named.get("no_proxy", "")
 
 
-def parsed(url: str, variable: str) -> Proxy:
+def parse_proxy_url(url: str, variable: str) -> Proxy:
     """A proxy's URL: ``http://[USER:PASSWORD@]HOST[:PORT]``.
 
     Args:
@@ -96,7 +96,7 @@ def parsed(url: str, variable: str) -> Proxy:
     return Proxy(host, port, login, variable)
 
 
-def trust(context: ssl.SSLContext, authorities: str | None) -> None:
+def load_trusted_cas(context: ssl.SSLContext, authorities: str | None) -> None:
     """Have a context trust what the user trusts.
 
     Args:
@@ -150,19 +150,19 @@ def _load(context: ssl.SSLContext, path: str) -> None:
                 context.load_verify_locations(f"{folder}{os.sep}{name}")
 
 
-def _for_all(named: Mapping[str, str]) -> str | None:
+def _get_all_proxy(named: Mapping[str, str]) -> str | None:
     """``ALL_PROXY``, which is often one for SOCKS and then meant for other programs."""
     found = named.get("all_proxy")
     return found if found is not None and found.startswith("http://") else None
 
 
-def is_here(host: str) -> bool:
+def is_localhost(host: str) -> bool:
     """Whether a host is this machine, by its name."""
     address = _address(host)
     return host.lower() == "localhost" if address is None else address.is_loopback
 
 
-def is_spared(host: str, port: int, exceptions: str) -> bool:
+def matches_no_proxy(host: str, port: int, exceptions: str) -> bool:
     """Whether ``NO_PROXY`` has a server: by its name, that of a domain above it, its address, or a network."""
     host, address = host.lower().rstrip("."), _address(host)
     for each in exceptions.lower().replace(",", " ").split():

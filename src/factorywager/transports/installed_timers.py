@@ -13,8 +13,8 @@ from typing import Final, NamedTuple
 from ..errors import FactoryWagerError
 from ..flow import Deadline, Flow
 from ..model.home import config_directory, user_home
-from .files.reading import read_found, text_of
-from .processes import Command, Run, find
+from .files.reading import decode_file_text, read_regular_file
+from .processes import Command, RunProcess, find_program
 from .timers import has_scheduler
 
 _NAME: Final = "factorywager-backup-*"
@@ -54,12 +54,14 @@ def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
             if path.suffix == ".service" and not path.with_suffix(".timer").is_file():
                 continue
             try:
-                found.append(read(path, read_found(path.resolve(), _LONGEST)))
+                found.append(read(path, read_regular_file(path.resolve(), _LONGEST)))
             except Exception:  # noqa: BLE001 - the user may have edited it, and plistlib documents no errors
                 found.append(path)
     if has_scheduler("cron"):
         with suppress(FactoryWagerError):  # this user may not use cron
-            listed = yield Run(Command([find("crontab", os.environ), "-l"], os.environ), Deadline(_PATIENCE))
+            listed = yield RunProcess(
+                Command([find_program("crontab", os.environ), "-l"], os.environ), Deadline(_PATIENCE)
+            )
             for line in os.fsdecode(listed.output).splitlines():
                 with suppress(ValueError):  # not a line of ours
                     found.append(_read_cron_line(line))
@@ -91,7 +93,7 @@ def _read_agent(path: Path, raw: bytes) -> InstalledTimer:
 def _read_task(path: Path, raw: bytes) -> InstalledTimer:
     from html import unescape
 
-    fields = {tag: unescape(text) for tag, text in re.findall(r"<(\w+)>([^<]*)</", text_of(raw))}
+    fields = {tag: unescape(text) for tag, text in re.findall(r"<(\w+)>([^<]*)</", decode_file_text(raw))}
     words = [word.replace('"', "") for word in re.findall(r'(?:"[^"]*"|\S)+', fields["Arguments"])]
     diagnosis = f"`schtasks /query /v /fo list /tn {path.stem}` shows whether it is registered, and its last result"
     return InstalledTimer(fields["WorkingDirectory"], words, _read_variables(words), diagnosis, path)

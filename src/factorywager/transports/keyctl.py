@@ -33,7 +33,7 @@ def add_key(*arguments: object) -> int:
     return _call(0, *arguments)
 
 
-def updater(description: bytes, keyring: int) -> Callable[[bytes], None]:
+def make_key_updater(description: bytes, keyring: int) -> Callable[[bytes], None]:
     """A function that gives a ``user`` key of this description its payload, and makes the key if there is none.
 
     It takes a third of the time of `add_key`, and reports no failures.
@@ -58,7 +58,7 @@ def keyctl(operation: int, *arguments: object) -> int:
     return _call(1, operation, *arguments)
 
 
-def leave_session(*, linked: bool = True) -> None:
+def join_new_session_keyring(*, linked: bool = True) -> None:
     """Give this process, and what it becomes or starts, a session keyring of its own.
 
     The keys of the login's session keyring stay behind.
@@ -87,7 +87,7 @@ def leave_session(*, linked: bool = True) -> None:
 
 
 def _call(which: int, *arguments: object) -> int:
-    import ctypes  # 1.4 ms, which `leave_session` does without
+    import ctypes  # 1.4 ms, which `join_new_session_keyring` does without
 
     numbers = _numbers()
     if numbers is None:

@@ -17,11 +17,11 @@ from ..model.named_tuple import NamedTuple
 NOT_FOUND: Final = 127  # the exit statuses of POSIX, XCU 2.8.2
 NOT_EXECUTABLE: Final = 126
 
-LONGEST_TEXT: Final = 32 * 4096  # bytes of one variable or argument, with its end (MAX_ARG_STRLEN, linux/binfmts.h)
-_NAMED: Final = 3  # variables that an error names as the largest
+MAX_TEXT_LENGTH: Final = 32 * 4096  # bytes of one variable or argument, with its end (MAX_ARG_STRLEN, linux/binfmts.h)
+_MAX_LISTED: Final = 3  # variables that an error names as the largest
 
 # Python ignores both at its start, and a program would inherit that: `yes | head -1` would not end silently.
-_DEFAULT: Final = ("SIGPIPE", "SIGXFSZ")
+_SIGNALS_TO_RESET: Final = ("SIGPIPE", "SIGXFSZ")
 
 
 class Program(NamedTuple):
@@ -56,29 +56,29 @@ def replace(program: Program) -> NoReturn:
     Raises:
         NotStartedError: it cannot be started; this process goes on, without its session keyring.
     """
-    alone()
-    raise failure(program, execute(program))
+    drop_inherited_state()
+    raise make_start_error(program, execute(program))
 
 
-def alone(*, linked: bool = True) -> None:
+def drop_inherited_state(*, linked: bool = True) -> None:
     """Reset what a program must not inherit: the signals that Python ignores, and the session keyring.
 
     Args:
-        linked: see `keyctl.leave_session`.
+        linked: see `keyctl.join_new_session_keyring`.
 
     Raises:
         NotStartedError: the kernel gives no new session keyring, so that the program would have our keys.
     """
-    for name in _DEFAULT:
+    for name in _SIGNALS_TO_RESET:
         if hasattr(_signal, name):
             _signal.signal(getattr(_signal, name), _signal.SIG_DFL)
-    from .keyctl import leave_session
+    from .keyctl import join_new_session_keyring
 
     try:
-        leave_session(linked=linked)
+        join_new_session_keyring(linked=linked)
     except OSError as error:
         raise NotStartedError(
-            f"cannot create a separate kernel keyring for the command ({_words(error)})",
+            f"cannot create a separate kernel keyring for the command ({_describe_error(error)})",
             NOT_EXECUTABLE,
             "run `fw vault lock` first, so that the command cannot inherit the unlocked vault's key (see keyctl(1))",
         ) from None
@@ -89,7 +89,7 @@ def execute(program: Program) -> OSError:
     if b"/" in program.argv[0]:
         return _execute(program.argv[0], program)
     found: OSError = FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
-    for place in places(program):
+    for place in list_candidate_paths(program):
         failed = _execute(place, program)
         if failed.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE, errno.ENODEV, errno.ETIMEDOUT, errno.EACCES):
             return failed
@@ -98,7 +98,7 @@ def execute(program: Program) -> OSError:
     return found
 
 
-def places(program: Program) -> list[bytes]:
+def list_candidate_paths(program: Program) -> list[bytes]:
     """The paths at which a program is looked for, as execvp(3) does."""
     name = program.argv[0]
     if b"/" in name:
@@ -121,11 +121,11 @@ def _execute(path: bytes, program: Program) -> OSError:
     raise AssertionError("execve returned")
 
 
-def failure(program: Program, error: OSError) -> NotStartedError:
+def make_start_error(program: Program, error: OSError) -> NotStartedError:
     """The error for a program that did not start; it never has a variable's value."""
     name = program.argv[0].decode(errors="backslashreplace")
     if error.errno == errno.E2BIG:
-        return NotStartedError(*_too_large(program))
+        return NotStartedError(*_describe_too_large(program))
     if error.errno == errno.ENOENT and error.filename is not None:
         return NotStartedError(f"cannot run {name}: the interpreter in its #! line was not found", NOT_EXECUTABLE)
     if error.errno in (errno.ENOENT, errno.ENOTDIR):
@@ -135,24 +135,29 @@ def failure(program: Program, error: OSError) -> NotStartedError:
         elif "=" in name:
             hint = "to set a variable, put `env` before NAME=VALUE"
         return NotStartedError(f"command not found: {name}", NOT_FOUND, hint)
-    return NotStartedError(f"cannot run {name}: {_words(error)}", NOT_EXECUTABLE)
+    return NotStartedError(f"cannot run {name}: {_describe_error(error)}", NOT_EXECUTABLE)
 
 
-def _too_large(program: Program) -> tuple[str, int, str]:
+def _describe_too_large(program: Program) -> tuple[str, int, str]:
     """The message, status and hint for what the kernel refuses as too large without naming it (execve(2), E2BIG)."""
     sizes = {name: len(name) + len(value) + 2 for name, value in program.environment.items()}
-    over = [name for name, size in sizes.items() if size > LONGEST_TEXT]
+    over = [name for name, size in sizes.items() if size > MAX_TEXT_LENGTH]
     hint = "pass large values as files: set `as` for the variable in factorywager.toml"
     if over:
-        named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in over[:_NAMED])
+        named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in over[:_MAX_LISTED])
         return (
-            f"the environment is too large: the limit for one variable is {LONGEST_TEXT:,} bytes, exceeded by {named}",
+            f"the environment is too large: the limit for one variable is {MAX_TEXT_LENGTH:,} bytes, "
+            f"exceeded by {named}",
             126,
             hint,
         )
-    if any(len(word) >= LONGEST_TEXT for word in program.argv):
-        return f"an argument is too long: the limit is {LONGEST_TEXT:,} bytes", 126, "pass the data in a file instead"
-    largest = sorted(sizes, key=lambda name: -sizes[name])[:_NAMED]
+    if any(len(word) >= MAX_TEXT_LENGTH for word in program.argv):
+        return (
+            f"an argument is too long: the limit is {MAX_TEXT_LENGTH:,} bytes",
+            126,
+            "pass the data in a file instead",
+        )
+    largest = sorted(sizes, key=lambda name: -sizes[name])[:_MAX_LISTED]
     named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in largest)
     words = sum(map(len, program.argv))
     return (
@@ -167,5 +172,5 @@ def _text(name: bytes) -> str:
     return name.decode(errors="backslashreplace")
 
 
-def _words(error: OSError) -> str:
+def _describe_error(error: OSError) -> str:
     return (error.strerror or "unknown").lower()

@@ -11,7 +11,7 @@ from typing import Final
 from ..errors import PlatformError
 from ..model.shell import quote_argument
 from .launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
-from .windows_programs import LONGEST_TEXT, application, command_line, located
+from .windows_programs import MAX_TEXT_LENGTH, build_command_line, find_executable, get_application
 
 _ERROR_NOT_FOUND: Final = (2, 3)
 _ERROR_BAD_EXE_FORMAT: Final = 193
@@ -35,9 +35,10 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     argv = [_text(word) for word in program.argv]
     environment = {_text(name): _text(value) for name, value in program.environment.items()}
     for name, value in environment.items():
-        if len(name) + len(value) + 2 > LONGEST_TEXT:
+        if len(name) + len(value) + 2 > MAX_TEXT_LENGTH:
             raise NotStartedError(
-                f"{name} is too long ({len(value):,} characters): Windows allows {LONGEST_TEXT - 2:,} for a variable's "
+                f"{name} is too long ({len(value):,} characters): Windows allows {MAX_TEXT_LENGTH - 2:,} for "
+                "a variable's "
                 "name and value together",
                 NOT_EXECUTABLE,
                 "pass large values as files: set `as` for the variable in factorywager.toml",
@@ -45,13 +46,13 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     variables = {name.upper(): value for name, value in environment.items()}
     path = _find_command(argv[0], variables)
     try:
-        line = command_line(path, argv)
+        line = build_command_line(path, argv)
     except PlatformError as error:
         raise NotStartedError(error.message, NOT_EXECUTABLE, error.hint) from None
     try:
         return subprocess.Popen(  # noqa: S603 - what the user asked for
             line,
-            executable=application(path),
+            executable=get_application(path),
             env=environment,
             stdout=streams.get(1),
             stderr=streams.get(2),
@@ -82,18 +83,18 @@ def _find_command(name: str, environment: Mapping[str, str]) -> str:
         NotStartedError: there is none.
     """
     is_path = re.search(r"[\\/:]", name)
-    if path := located(name, environment, [os.getcwd()] if is_path else _split_path(environment)):
+    if path := find_executable(name, environment, [os.getcwd()] if is_path else _split_path(environment)):
         return os.path.normpath(path)  # cmd.exe takes a slash for an option
     hint = None if is_path else "check the spelling, and the PATH that is passed to the command"
     if re.match(r"\w+=", name):
         variable = name.partition("=")[0]
         name = f"{variable}=..."  # the value may be a secret
         hint = f"set the variable first: `$env:{variable} = 'VALUE'` in PowerShell, `set {variable}=VALUE` in cmd.exe"
-        if located("env", environment, _split_path(environment)):  # Git Bash
+        if find_executable("env", environment, _split_path(environment)):  # Git Bash
             hint = "to set a variable, put `env` before NAME=VALUE"
     elif name.lower() in _BUILT_INTO_CMD.split():
         hint = f"{name} is built into the shell; put `cmd /c` before it"
-    elif located(name, environment, [os.getcwd()]):
+    elif find_executable(name, environment, [os.getcwd()]):
         hint = f"it is in the current directory, so write `{quote_argument(f'./{name}')}`"
     elif " " in name and not re.search(r"[\\/:]", name.split(" ")[0]):
         hint = "to run a shell command line, put `cmd /c` before it"
@@ -105,10 +106,10 @@ def _advise_interpreter(path: str, environment: Mapping[str, str]) -> str:
     ending, places = os.path.splitext(path)[1].lower(), _split_path(environment)
     program = _INTERPRETERS.get(ending)
     if ending == ".ps1":
-        program = "pwsh -File" if located("pwsh", environment, places) else "powershell -File"
+        program = "pwsh -File" if find_executable("pwsh", environment, places) else "powershell -File"
     elif ending in (".sh", ".bash"):  # the bash in PATH is usually WSL's, which would not get the variables
-        git = located("git", environment, places)
-        bash = git and located("bash", environment, [rf"{git}\..\..\bin", rf"{git}\..\..\..\bin"])
+        git = find_executable("git", environment, places)
+        bash = git and find_executable("bash", environment, [rf"{git}\..\..\bin", rf"{git}\..\..\..\bin"])
         if not bash:
             return "install Git for Windows, and put the path of its bash.exe before the script"
         program = quote_argument(os.path.normpath(bash))

@@ -42,7 +42,7 @@ def create_memory_file(name: str) -> int:
     return descriptor
 
 
-def leave_no_dump() -> None:
+def disable_core_dumps() -> None:
     """Have Linux dump nothing of this process, and let only root read its memory; execve(2) ends that.
 
     For processes that are the command line's own: a program that uses the library decides for itself.  Without it, a

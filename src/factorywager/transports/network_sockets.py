@@ -12,8 +12,8 @@ from typing import Final
 from .libc import create_memory_file
 from .redirection import redirect_traffic
 
-MOST_PORTS: Final = 16  # that can be forwarded; only a process inside the network can create the sockets for them
-MOST_DESCRIPTORS: Final = 2 * MOST_PORTS + 8
+MAX_PORTS: Final = 16  # that can be forwarded; only a process inside the network can create the sockets for them
+MAX_DESCRIPTORS: Final = 2 * MAX_PORTS + 8
 
 
 class NetworkSockets:
@@ -46,9 +46,9 @@ class NetworkSockets:
         except OSError:
             direct.close()
             direct = socket.socket()  # see `is_redirected`
-        spare = [socket.socket() for _ in range(MOST_PORTS)]
+        spare = [socket.socket() for _ in range(MAX_PORTS)]
         with suppress(OSError):  # a kernel without IPv6
-            spare += [socket.socket(socket.AF_INET6) for _ in range(MOST_PORTS)]
+            spare += [socket.socket(socket.AF_INET6) for _ in range(MAX_PORTS)]
         return cls([create_memory_file("report"), *(each.detach() for each in (proxy, direct, names, *spare))])
 
     @classmethod
@@ -57,7 +57,7 @@ class NetworkSockets:
         if sys.platform == "win32":
             raise NotImplementedError
         with link:
-            return cls(socket.recv_fds(link, 1, MOST_DESCRIPTORS)[1])
+            return cls(socket.recv_fds(link, 1, MAX_DESCRIPTORS)[1])
 
     @property
     def is_redirected(self) -> bool:

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from ..errors import PlatformError
-from .launch import NOT_EXECUTABLE, NotStartedError, Program, alone
+from .launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
 from .libc import call
 
 if TYPE_CHECKING:
@@ -59,15 +59,15 @@ class PrivateNetwork:
         import socket
         import struct  # noqa: F401
 
-        from .files.descriptor import silence  # noqa: F401
-        from .network_sockets import MOST_DESCRIPTORS, NetworkSockets
-        from .supervision.child import forked
+        from .files.descriptor import redirect_to_null  # noqa: F401
+        from .network_sockets import MAX_DESCRIPTORS, NetworkSockets
+        from .supervision.child import fork_child
 
         self._option = option
         self._channel, theirs = socket.socketpair()
         with theirs:
-            self._child = forked(lambda: _make(theirs, trial))
-        self._output, descriptors, _, _ = socket.recv_fds(self._channel, 1, MOST_DESCRIPTORS)
+            self._child = fork_child(lambda: _make(theirs, trial))
+        self._output, descriptors, _, _ = socket.recv_fds(self._channel, 1, MAX_DESCRIPTORS)
         if not descriptors:
             self._fail(self._end_trial())
         self._namespaces = descriptors[:2]
@@ -106,11 +106,11 @@ class PrivateNetwork:
 
         The program gets an empty session keyring, and only the standard descriptors. It cannot replace `links`.
         """
-        from .processes import IMPORT_PATH, python
+        from .processes import IMPORT_PATH, python_argv
 
         for each in self._namespaces:
             os.set_inheritable(each, True)
-        words = [*python("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid(), len(links)])]
+        words = [*python_argv("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid(), len(links)])]
         words += [*links, *bubblewrap, "--"]
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)
 
@@ -130,7 +130,7 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     import socket
     import struct
 
-    from .files.descriptor import silence
+    from .files.descriptor import redirect_to_null
     from .network_sockets import NetworkSockets
 
     try:
@@ -148,7 +148,7 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
         sockets = NetworkSockets.create()
         with open("/proc/self/ns/user", "rb") as users, open("/proc/self/ns/net", "rb") as network:
             socket.send_fds(channel, [b"\n"], [users.fileno(), network.fileno(), *sockets.list_descriptors()])
-        silence(0, 1)
+        redirect_to_null(0, 1)
         os.dup2(channel.fileno(), 2)
         os.execve(trial[0], [*trial], {"PATH": "/usr/bin:/bin"})  # noqa: S606 - no shell is wanted
     except OSError as error:
@@ -173,7 +173,7 @@ def enter() -> NoReturn:
             from .pinned_links import pin_links
 
             pin_links(links)
-        alone(linked=False)
+        drop_inherited_state(linked=False)
         os.closerange(3, os.sysconf("SC_OPEN_MAX"))
         program = Program([*map(os.fsencode, words[end + 1 :])], os.environb)
         os._exit(run_sandboxed(words[:end], program, int(supervisor)))

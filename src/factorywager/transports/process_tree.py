@@ -1,4 +1,4 @@
-"""Stop a running `Child` and its descendants."""
+"""Stop a running `ChildProcess` and its descendants."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from .descendants import list_processes
 
 if TYPE_CHECKING:
-    from .child import Child
+    from .child import ChildProcess
 
 
 @contextmanager
-def stop_tree(child: Child) -> Iterator[None]:
+def stop_tree(child: ChildProcess) -> Iterator[None]:
     """Send SIGTERM to the child's process group, and kill whatever is left when the block ends.
 
     On Linux, this includes descendants that have their own process group.  On Windows, all are killed at once.

@@ -12,17 +12,19 @@ from typing import Final, NamedTuple
 
 from ..errors import PlatformError
 from ..flow.request import Deadline, Request
-from .child import Child
+from .child import ChildProcess
 
-_LONGEST_OUTPUT: Final = 1 << 20  # bytes
-IMPORT_PATH: Final = os.path.abspath(f"{__file__}/../../..")  # has this package; `python` follows no ``PYTHONPATH``
+_MAX_OUTPUT: Final = 1 << 20  # bytes
+IMPORT_PATH: Final = os.path.abspath(
+    f"{__file__}/../../.."
+)  # has this package; `python_argv` follows no ``PYTHONPATH``
 
 
 class Command(NamedTuple):
     """A program to run.
 
     Attributes:
-        argv: the program, absolute (see `find`), and its arguments.
+        argv: the program, absolute (see `find_program`), and its arguments.
         environment: all of it; nothing is inherited.
         directory: where it runs; ``None`` for this process's current directory.
     """
@@ -32,7 +34,7 @@ class Command(NamedTuple):
     directory: str | None = None
 
 
-class Finished(NamedTuple):
+class ProcessResult(NamedTuple):
     """A program that has ended.
 
     Attributes:
@@ -48,7 +50,7 @@ class Finished(NamedTuple):
     errors: str = ""
 
 
-def find(name: str, environment: Mapping[str, str]) -> str:
+def find_program(name: str, environment: Mapping[str, str]) -> str:
     """The absolute path of a program in the directories of ``PATH``; relative directories are not searched.
 
     Raises:
@@ -56,9 +58,9 @@ def find(name: str, environment: Mapping[str, str]) -> str:
     """
     places = environment.get("PATH", os.defpath).split(os.pathsep)
     if os.name == "nt":
-        from .windows_programs import located
+        from .windows_programs import find_executable
 
-        found = located(name, environment, [place for place in places if os.path.isabs(place.strip('"'))])
+        found = find_executable(name, environment, [place for place in places if os.path.isabs(place.strip('"'))])
         if found is not None:
             return found
     else:
@@ -68,7 +70,7 @@ def find(name: str, environment: Mapping[str, str]) -> str:
     raise PlatformError(f"cannot run {name}: not found in PATH", hint=f"install {name}")
 
 
-def python(*arguments: str) -> list[str]:
+def python_argv(*arguments: str) -> list[str]:
     """The argv of this Python, isolated (``-I``): neither ``PYTHON*`` variables nor the current directory matter."""
     if getattr(sys, "frozen", False):  # by PyInstaller, for example: it would start itself
         raise PlatformError("this feature needs a Python interpreter, which this frozen application does not include")
@@ -78,7 +80,7 @@ def python(*arguments: str) -> list[str]:
     return [sys.executable, "-I", *arguments]
 
 
-class Run(Request[Finished]):
+class RunProcess(Request[ProcessResult]):
     """The request for a program that runs to its end.
 
     Args:
@@ -93,18 +95,18 @@ class Run(Request[Finished]):
     __slots__ = ("_abandoned", "_child", "_command", "_deadline", "_given", "_longest")
 
     def __init__(
-        self, command: Command, deadline: Deadline, *, given: bytes | None = None, longest: int = _LONGEST_OUTPUT
+        self, command: Command, deadline: Deadline, *, given: bytes | None = None, longest: int = _MAX_OUTPUT
     ) -> None:
         self._command = command
         self._deadline = deadline
         self._given = given
         self._longest = longest
-        self._child: Child | None = None
+        self._child: ChildProcess | None = None
         self._abandoned = False
 
-    def perform(self) -> Finished:
+    def perform(self) -> ProcessResult:
         output, chunk = bytearray(), memoryview(bytearray(1 << 16))
-        with Child(self._command, given=self._given, complains=True) as child:
+        with ChildProcess(self._command, input_source=self._given, capture_stderr=True) as child:
             self._child = child
             if self._abandoned:  # the task was cancelled while the program was being started
                 child.kill()
@@ -113,13 +115,13 @@ class Run(Request[Finished]):
                 if len(output) > self._longest:
                     raise PlatformError(f"{child.name} printed more than {self._longest:,} bytes")
             status = child.wait(self._deadline)
-            return Finished(status, bytes(output), child.complaint, child.errors)
+            return ProcessResult(status, bytes(output), child.error_line, child.errors)
 
-    async def perform_async(self) -> Finished:
-        from ..flow.workers import in_worker
+    async def perform_async(self) -> ProcessResult:
+        from ..flow.workers import run_in_worker
 
         try:
-            return await in_worker(self.perform, self._deadline)
+            return await run_in_worker(self.perform, self._deadline)
         finally:
             self._abandoned = True
             if self._child is not None:

@@ -11,12 +11,12 @@ from ..flow import Deadline, Flow
 from ..model.settings import PREFIX
 
 if TYPE_CHECKING:
-    from .processes import Finished
+    from .processes import ProcessResult
 
-_SECRETIVE: Final = f"{PREFIX}VAULT_"  # the keys of our own vault are not for other programs
+_VAULT_PREFIX: Final = f"{PREFIX}VAULT_"  # the keys of our own vault are not for other programs
 
 
-class Programs:
+class ProjectCommandRunner:
     """Runs a project's commands without a shell, in the manifest's directory, under a deadline.
 
     Args:
@@ -26,17 +26,17 @@ class Programs:
 
     def __init__(self, directory: str, environment: Mapping[str, str], allowed: Callable[[], bool]) -> None:
         self._directory = directory
-        self._environment = {name: text for name, text in environment.items() if not name.startswith(_SECRETIVE)}
+        self._environment = {name: text for name, text in environment.items() if not name.startswith(_VAULT_PREFIX)}
         self._allowed = allowed
 
-    def printed(self, argv: Sequence[str], deadline: Deadline) -> Flow[bytes]:
+    def read_output(self, argv: Sequence[str], deadline: Deadline) -> Flow[bytes]:
         """Its output, without one newline at the end.  Its error messages are not shown: they may hold a value.
 
         Raises:
-            PlatformError: it fails; or see `finished`.
-            AccessDeniedError, DeadlineError: see `finished`.
+            PlatformError: it fails; or see `run`.
+            AccessDeniedError, DeadlineError: see `run`.
         """
-        finished = yield from self.finished(argv, deadline)
+        finished = yield from self.run(argv, deadline)
         if finished.status:
             raise PlatformError(
                 f"{os.path.basename(argv[0])} exited with status {finished.status}",
@@ -44,7 +44,7 @@ class Programs:
             )
         return finished.output.removesuffix(b"\n").removesuffix(b"\r")
 
-    def finished(self, argv: Sequence[str], deadline: Deadline, *, given: bytes | None = None) -> Flow[Finished]:
+    def run(self, argv: Sequence[str], deadline: Deadline, *, given: bytes | None = None) -> Flow[ProcessResult]:
         """Run it to its end.
 
         Args:
@@ -55,7 +55,7 @@ class Programs:
             PlatformError: it cannot be started, or prints more than a value.
             DeadlineError: it does not end in time.
         """
-        from .processes import Command, Run, find
+        from .processes import Command, RunProcess, find_program
 
         if not self._allowed():
             raise AccessDeniedError(
@@ -64,7 +64,7 @@ class Programs:
             )
         program = argv[0]
         if os.path.basename(program) == program:
-            program = find(program, self._environment)
+            program = find_program(program, self._environment)
         command = Command([os.path.join(self._directory, program), *argv[1:]], self._environment, self._directory)
-        finished: Finished = yield Run(command, deadline, given=given)
+        finished: ProcessResult = yield RunProcess(command, deadline, given=given)
         return finished

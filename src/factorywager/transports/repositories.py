@@ -6,15 +6,15 @@ import os
 from typing import Final
 
 from ..model.home import user_home
-from .files.reading import read_found
+from .files.reading import read_regular_file
 
-REPOSITORY: Final = frozenset({"HEAD", "objects", "refs"})  # in every repository, bare or not
+REPOSITORY_ENTRIES: Final = frozenset({"HEAD", "objects", "refs"})  # in every repository, bare or not
 
 _TARGET: Final = "gitdir: "
-_LONGEST: Final = 8192  # bytes of a path
+_MAX_PATH: Final = 8192  # bytes of a path
 
 
-def top_of(directory: str) -> str | None:
+def find_worktree_root(directory: str) -> str | None:
     """The nearest directory, from this one upwards, with a ``.git``; ``None`` if there is none."""
     while not os.path.lexists(os.path.join(directory, ".git")):
         above = os.path.dirname(directory)
@@ -35,13 +35,13 @@ def list_search_path(directory: str) -> list[str]:
     """
     if not directory:
         return []
-    found, last = [directory], top_of(directory) or os.path.realpath(user_home() or os.sep)
+    found, last = [directory], find_worktree_root(directory) or os.path.realpath(user_home() or os.sep)
     while found[-1] not in (last, os.path.dirname(found[-1])):
         found.append(os.path.dirname(found[-1]))
     return found
 
 
-def repository_of(link: str) -> str | None:
+def resolve_git_file(link: str) -> str | None:
     """The repository that a ``.git`` file leads to; ``None`` if there is none.
 
     Raises:
@@ -55,9 +55,9 @@ def repository_of(link: str) -> str | None:
         common = os.path.join(own, _first_line(os.path.join(own, "commondir")))
     except FileNotFoundError:
         common = own  # a submodule's, which is not shared
-    is_repository = all(os.path.exists(os.path.join(common, name)) for name in REPOSITORY)
+    is_repository = all(os.path.exists(os.path.join(common, name)) for name in REPOSITORY_ENTRIES)
     return os.path.normpath(common) if is_repository else None
 
 
 def _first_line(path: str) -> str:
-    return os.fsdecode(read_found(path, _LONGEST)).partition("\n")[0]
+    return os.fsdecode(read_regular_file(path, _MAX_PATH)).partition("\n")[0]

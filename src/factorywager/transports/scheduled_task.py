@@ -10,9 +10,9 @@ from html import escape
 from typing import Final
 
 from ..errors import ArgumentValueError
-from .windows_programs import command_line
+from .windows_programs import build_command_line
 
-_LONGEST_PATH: Final = 260  # characters; the schema's `pathType`
+_MAX_PATH: Final = 260  # characters; the schema's `pathType`
 
 # InteractiveToken: the task runs while the user is logged on, needs no password, and can use Credential Manager.
 _TASK: Final = """\
@@ -64,15 +64,15 @@ def render_task(description: str, argv: Sequence[str], directory: str, *, hourly
     """
     program, *arguments = argv
     for what, path in (("Python's path", program), ("the directory", directory)):
-        if len(path) > _LONGEST_PATH:
+        if len(path) > _MAX_PATH:
             raise ArgumentValueError(
-                f"cannot write a task-scheduler timer: {what} is longer than {_LONGEST_PATH} characters",
+                f"cannot write a task-scheduler timer: {what} is longer than {_MAX_PATH} characters",
                 hint="use a shorter path",
             )
     texts = {
         "description": description,
         "program": f'"{program}"' if " " in program else program,
-        "arguments": command_line(program, arguments),
+        "arguments": build_command_line(program, arguments),
         "directory": directory,
     }
     escaped = {name: escape(text, quote=False) for name, text in texts.items()}

@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 TLS_ENDED: Final = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
-def tls_failure(error: ssl.SSLError, peer: str) -> str:
+def describe_tls_error(error: ssl.SSLError, peer: str) -> str:
     """Why TLS with a peer has failed, as a clause; not for `TLS_ENDED`."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"the certificate of {peer} is not trusted: {error.verify_message.rstrip('.').lower()}"
     return f"TLS connection to {peer} failed: {(error.reason or 'unknown error').lower().replace('_', ' ')}"
 
 
-class _Limited:
+class _DeadlineMixin:
     """Mix-in for sockets: a call may take what is left of the request, so a drip of bytes cannot outlast the request.
 
     The timeout of a socket alone begins anew with each call.
@@ -56,15 +56,15 @@ class _Limited:
         super().sendall(*arguments)  # type: ignore[misc]
 
 
-class Socket(_Limited, socket.socket):
+class Socket(_DeadlineMixin, socket.socket):
     pass
 
 
-class TLSSocket(_Limited, ssl.SSLSocket):
+class TLSSocket(_DeadlineMixin, ssl.SSLSocket):
     """The class for `ssl.SSLContext.sslsocket_class`."""
 
     def __init__(self, *arguments: Any, server_hostname: str | bytes | None = None, **further: Any) -> None:
-        """Only gevent calls it, whose sockets take no bytes as a name (`plain`)."""
+        """Only gevent calls it, whose sockets take no bytes as a name (`encode_hostname`)."""
         name = server_hostname.decode() if isinstance(server_hostname, bytes) else server_hostname
         super().__init__(*arguments, server_hostname=name, **further)
 
@@ -77,7 +77,7 @@ def dial(host: str, port: int, deadline: Deadline) -> Socket:
     Raises:
         OSError: none does, or the deadline has passed.
     """
-    resolve = partial(socket.getaddrinfo, plain(host), port, type=socket.SOCK_STREAM)
+    resolve = partial(socket.getaddrinfo, encode_hostname(host), port, type=socket.SOCK_STREAM)
     failure: OSError = OSError("no address")
     for family, kind, protocol, _name, target in Abandonable(resolve, deadline).perform():
         sock = Socket(family, kind, protocol)
@@ -114,7 +114,7 @@ def dial_unix(path: str, deadline: Deadline) -> Socket:
     return sock
 
 
-def plain(host: str) -> str | bytes:
+def encode_hostname(host: str) -> str | bytes:
     """A host's name as bytes, if it has no other characters than those of ASCII.
 
     Python encodes a text by the rules of international names, whose tables take 2 ms and 0.4 MB to import.
@@ -122,7 +122,7 @@ def plain(host: str) -> str | bytes:
     return host.encode() if host.isascii() else host
 
 
-class Stream:
+class SocketStream:
     """A connection to one server, on the calling thread.
 
     Raises (also its methods):
@@ -139,7 +139,7 @@ class Stream:
         try:
             self._socket: Socket | TLSSocket = dial(host, port, deadline)
         except OSError as error:
-            raise self._explained(error) from None
+            raise self._translate_error(error) from None
         self._reader = self._socket.makefile("rb")
 
     def close(self) -> None:
@@ -163,10 +163,10 @@ class Stream:
         context.sslsocket_class = TLSSocket
         try:
             self._socket.limit()
-            sock: Any = context.wrap_socket(self._socket, server_hostname=plain(self.host))
+            sock: Any = context.wrap_socket(self._socket, server_hostname=encode_hostname(self.host))
         except OSError as error:
             self.is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
-            failure = self._explained(error)
+            failure = self._translate_error(error)
             raise (policy.explain_unverified(failure.message) if self.is_untrusted else failure) from None
         sock.deadline = self._deadline
         self._reader.close()
@@ -176,14 +176,14 @@ class Stream:
         try:
             self._socket.sendall(data)
         except OSError as error:
-            raise self._explained(error) from None
+            raise self._translate_error(error) from None
 
     def read(self, size: int) -> bytes:
         """Exactly so many bytes."""
         try:
             data = self._reader.read(size)
         except OSError as error:
-            raise self._explained(error) from None
+            raise self._translate_error(error) from None
         if len(data) < size:
             raise UnavailableError.for_now(f"{self.place} closed the connection")
         return data
@@ -193,18 +193,18 @@ class Stream:
         try:
             data = self._reader.readline(longest)
         except OSError as error:
-            raise self._explained(error) from None
+            raise self._translate_error(error) from None
         if not data.endswith(b"\r\n"):
             raise UnavailableError.for_now(f"{self.place} closed the connection")
         return data[:-2]
 
-    def _explained(self, error: OSError) -> FactoryWagerError:
+    def _translate_error(self, error: OSError) -> FactoryWagerError:
         if isinstance(error, TimeoutError):
             return self._deadline.error(f"{self.place} did not respond")
         if isinstance(error, TLS_ENDED):
             return UnavailableError.for_now(f"{self.place} closed the connection")
         if isinstance(error, ssl.SSLError):
-            return PlatformError(tls_failure(error, self.place))
+            return PlatformError(describe_tls_error(error, self.place))
         return UnavailableError.for_now(
             f"cannot connect to {self.place}: {(error.strerror or 'unknown error').lower()}"
         )
@@ -218,7 +218,7 @@ class ServerSession:
     """
 
     def __init__(self, host: str, port: int, deadline: Deadline, log_in: Callable[[], None]) -> None:
-        stream = self._stream = Stream(host, port, deadline)
+        stream = self._stream = SocketStream(host, port, deadline)
         try:
             log_in()
         except BaseException:

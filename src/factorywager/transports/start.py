@@ -37,10 +37,10 @@ def start(
     name, executable = os.path.basename(program), None
     if sys.platform == "win32":
         from .windows_environment import restore_case
-        from .windows_programs import application, command_line, located
+        from .windows_programs import build_command_line, find_executable, get_application
 
-        program = located(program, environment, [os.curdir]) or program  # a path may lack its ending
-        argv, executable = command_line(program, argv), application(program)
+        program = find_executable(program, environment, [os.curdir]) or program  # a path may lack its ending
+        argv, executable = build_command_line(program, argv), get_application(program)
         if "SYSTEMROOT" in os.environ:  # without it, some libraries of Windows cannot be loaded
             environment.setdefault("SYSTEMROOT", os.environ["SYSTEMROOT"])
         environment = restore_case(environment)

@@ -14,8 +14,8 @@ from zlib import crc32
 from ..errors import ArgumentValueError, LockedError, PlatformError, UnavailableError
 from ..model.home import config_directory, user_home
 from .files.private import make_public_directory
-from .files.writing import rehearse_over, write_over
-from .processes import IMPORT_PATH, find, python
+from .files.writing import check_can_write, write_atomically
+from .processes import IMPORT_PATH, find_program, python_argv
 
 AUTO: Final = "auto"
 KINDS: Final = (AUTO, "systemd", "cron", "launchd", "task-scheduler")
@@ -56,7 +56,7 @@ _CRON: Final = {"hourly": "17 * * * *", "daily": "17 12 * * *"}  # noon: most co
 _CALENDAR: Final = {"hourly": {"Minute": 17}, "daily": {"Hour": 12, "Minute": 17}}
 
 
-class Timer(NamedTuple):
+class ScheduledCommand(NamedTuple):
     """A command of this program that a scheduler runs.
 
     Attributes:
@@ -89,13 +89,13 @@ class Timer(NamedTuple):
         """
         self._require_writable("systemd")
         place = _require_home(config_directory()).parent / "systemd/user"
-        purpose = _specified(self.purpose.replace("\\", "/"))  # a backslash at the end would continue the line
+        purpose = _escape_specifiers(self.purpose.replace("\\", "/"))  # a backslash at the end would continue the line
         units = {
             f"{self.name}.service": _SERVICE.format(
                 purpose=purpose,
-                directory=_spell_directory(self.directory),
-                command=" ".join(map(_quoted, self._command)),
-                environment="".join(f"Environment={_assigned(*each)}\n" for each in self.environment.items()),
+                directory=_escape_directory(self.directory),
+                command=" ".join(map(_quote_word, self._command)),
+                environment="".join(f"Environment={_format_assignment(*each)}\n" for each in self.environment.items()),
                 locked=LockedError.exit_status,  # the next time is early enough
             ),
             f"{self.name}.timer": _TIMER.format(purpose=purpose, every=self.every),
@@ -111,16 +111,16 @@ class Timer(NamedTuple):
 
     def install_agent(self, *, dry_run: bool) -> Path:
         """Write the property list where launchd loads it at the next login.  Raises what `install_units` does."""
-        return _write_file(self.agent_path, f"{self.text_for('launchd')}\n".encode(), dry_run=dry_run)
+        return _write_file(self.agent_path, f"{self.render('launchd')}\n".encode(), dry_run=dry_run)
 
     def install_task(self, *, dry_run: bool) -> Path:
         """Write the XML file for `schtasks` to register.  Raises what `install_units` does."""
         from .scheduled_task import encode_task
 
         path = _require_home(config_directory()) / f"timers/{self.name}.xml"
-        return _write_file(path, encode_task(self.text_for("task-scheduler")), dry_run=dry_run)
+        return _write_file(path, encode_task(self.render("task-scheduler")), dry_run=dry_run)
 
-    def text_for(self, kind: str) -> str:
+    def render(self, kind: str) -> str:
         """The definition for cron, launchd or Task Scheduler.
 
         Raises:
@@ -184,7 +184,7 @@ def has_scheduler(kind: str) -> bool:
 
 def is_installed(program: str) -> bool:
     try:
-        find(program, os.environ)
+        find_program(program, os.environ)
     except PlatformError:
         return False
     return True
@@ -193,7 +193,7 @@ def is_installed(program: str) -> bool:
 def _build_command(module: str, *words: str) -> list[str]:
     import site
 
-    program, isolated, *arguments = python("-m", module, *words)
+    program, isolated, *arguments = python_argv("-m", module, *words)
     is_user_install = os.path.normcase(IMPORT_PATH) == os.path.normcase(os.path.abspath(site.getusersitepackages()))
     # -I would also hide what `pip install --user` has installed
     return [program, *(("-E", "-P") if is_user_install else (isolated,)), *arguments]
@@ -207,34 +207,34 @@ def _require_home(directory: str | None) -> Path:
 
 def _write_file(path: Path, data: bytes, *, dry_run: bool) -> Path:
     if dry_run:
-        rehearse_over(str(path), makes_directories=True)
+        check_can_write(str(path), makes_directories=True)
     else:
         make_public_directory(str(path.parent))
-        write_over(str(path), data, 0o644)
+        write_atomically(str(path), data, 0o644)
     return path
 
 
-def digest(*texts: str) -> str:
+def hash_timer_name(*texts: str) -> str:
     """Return a stable suffix for a timer's name, so that each directory gets its own timer."""
     return f"{crc32(os.fsencode(os.pathsep.join(texts))):08x}"
 
 
-def _specified(text: str) -> str:
+def _escape_specifiers(text: str) -> str:
     return text.replace("%", "%%")  # systemd.unit(5), "Specifiers"
 
 
-def _spell_directory(path: str) -> str:
+def _escape_directory(path: str) -> str:
     """systemd strips trailing spaces, and joins the next line to one that ends with a backslash (systemd.syntax(7))."""
-    return _specified(f"{path}/" if path.endswith((" ", "\\")) else path)
+    return _escape_specifiers(f"{path}/" if path.endswith((" ", "\\")) else path)
 
 
-def _assigned(name: str, text: str) -> str:
+def _format_assignment(name: str, text: str) -> str:
     """A variable and its value, in which a ``$`` means itself (systemd.exec(5), "Environment=")."""
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
-    return f'"{name}={_specified(escaped)}"'
+    return f'"{name}={_escape_specifiers(escaped)}"'
 
 
-def _quoted(word: str) -> str:
+def _quote_word(word: str) -> str:
     """A word of a command line (systemd.service(5), "Command lines")."""
     escaped = word.replace("\\", "\\\\").replace('"', '\\"').replace("$", "$$")
-    return f'"{_specified(escaped)}"'
+    return f'"{_escape_specifiers(escaped)}"'

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from ..errors import PlatformError
-from .processes import find
+from .processes import find_program
 
 _SYSTEM: Final = (
     "/usr/bin",
@@ -52,7 +52,7 @@ def _find_in(name: str, directories: list[str]) -> str | None:
     for directory in directories:
         if directory in _SYSTEM or _is_trusted(directory, projects):
             try:
-                return find(name, {**os.environ, "PATH": directory})
+                return find_program(name, {**os.environ, "PATH": directory})
             except PlatformError:
                 continue
     return None

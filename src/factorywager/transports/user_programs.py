@@ -9,16 +9,16 @@ from typing import Final
 from ..errors import PlatformError
 from ..flow import Deadline, Flow, Work
 from ..model.settings import PREFIX
-from .processes import Command, Finished, Run, find
+from .processes import Command, ProcessResult, RunProcess, find_program
 from .start import capture_at_terminal
 
-_LONGEST: Final = 16 << 20  # bytes of output
+_MAX_OUTPUT: Final = 16 << 20  # bytes of output
 
 
 def is_installed(name: str) -> bool:
     """Whether a program is on the user's ``PATH``."""
     try:
-        find(name, os.environ)
+        find_program(name, os.environ)
     except PlatformError:
         return False
     return True
@@ -26,7 +26,7 @@ def is_installed(name: str) -> bool:
 
 def run_user_program(
     argv: Sequence[str], timeout: float | None, *, at_terminal: bool, given: bytes = b""
-) -> Flow[Finished]:
+) -> Flow[ProcessResult]:
     """Run a program from ``PATH`` in the current directory, with the user's environment.
 
     Args:
@@ -38,9 +38,9 @@ def run_user_program(
         DeadlineError: it did not end in time.
     """
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
-    command = Command([find(argv[0], environment), *argv[1:]], environment)
+    command = Command([find_program(argv[0], environment), *argv[1:]], environment)
     if not at_terminal:
-        finished: Finished = yield Run(command, Deadline(timeout), given=given, longest=_LONGEST)
+        finished: ProcessResult = yield RunProcess(command, Deadline(timeout), given=given, longest=_MAX_OUTPUT)
         return finished
     done = yield Work(lambda: capture_at_terminal(command, given), Deadline(None))
-    return Finished(done.returncode, done.stdout, "", done.stderr.decode(errors="replace"))
+    return ProcessResult(done.returncode, done.stdout, "", done.stderr.decode(errors="replace"))

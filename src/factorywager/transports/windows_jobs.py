@@ -27,7 +27,7 @@ class Job:
         self._kernel: Any = _library("kernel32")
         self._kernel.CreateJobObjectW.restype = ctypes.c_void_p
         self._job = ctypes.c_void_p(self._kernel.CreateJobObjectW(None, None))
-        self._limit(_KILL_ON_CLOSE)
+        self._set_limits(_KILL_ON_CLOSE)
 
     def adopt(self, process: int) -> None:
         """Put a process into the job, and let it run.
@@ -41,16 +41,16 @@ class Job:
         finally:
             _library("ntdll").NtResumeProcess(handle)  # as psutil does; Popen keeps no thread's handle
 
-    def release(self) -> None:
+    def disable_kill_on_close(self) -> None:
         """Let what the job's processes have left behind live on."""
-        self._limit(0)
+        self._set_limits(0)
 
-    def end(self) -> None:
+    def terminate(self) -> None:
         """End every process that is in it."""
         self._kernel.TerminateJobObject(self._job, 1)
 
     def wait_until_empty(self, seconds: float) -> None:
-        """Wait for the processes to be gone, with their ports and open files: `end` returns before that."""
+        """Wait for the processes to be gone, with their ports and open files: `terminate` returns before that."""
         counts, give_up = _Accounting(), time.monotonic() + seconds
         query = self._kernel.QueryInformationJobObject
         while query(self._job, _ACCOUNTING, ctypes.byref(counts), ctypes.sizeof(counts), None):
@@ -64,7 +64,7 @@ class Job:
         if job:
             self._kernel.CloseHandle(job)
 
-    def _limit(self, flags: int) -> None:
+    def _set_limits(self, flags: int) -> None:
         limits = _ExtendedLimits()
         limits.LimitFlags = flags | self._flags
         self._kernel.SetInformationJobObject(self._job, _EXTENDED_LIMITS, ctypes.byref(limits), ctypes.sizeof(limits))

@@ -1,7 +1,8 @@
 """Find programs on Windows, and quote their arguments into one command line for CreateProcess.
 
-Every start of a program goes through `command_line`.  A program takes its line apart again as Microsoft's C runtime
-does.  For a batch file, which most of npm's programs are, CreateProcess starts cmd.exe, which reads the line as its own
+Every start of a program goes through `build_command_line`.  A program takes its line apart again as Microsoft's C
+runtime does.  For a batch file, which most of npm's programs are, CreateProcess starts cmd.exe, which reads the line as
+its own
 language first (CVE-2024-24576): an argument such as ``R&D`` would end the command and begin another.
 """
 
@@ -15,14 +16,14 @@ from typing import Any, Final
 
 from ..errors import PlatformError
 
-LONGEST_TEXT: Final = 32_767  # characters of one variable, and of a command line with its end (CreateProcessW)
-_LONGEST_LINE_OF_CMD: Final = 8_191  # characters (Microsoft's knowledge base, 830473)
-_ENDINGS: Final = ".COM;.EXE;.BAT;.CMD"  # PATHEXT without the scripts that only a shell starts
+MAX_TEXT_LENGTH: Final = 32_767  # characters of one variable, and of a command line with its end (CreateProcessW)
+_MAX_CMD_LINE: Final = 8_191  # characters (Microsoft's knowledge base, 830473)
+_EXTENSIONS: Final = ".COM;.EXE;.BAT;.CMD"  # PATHEXT without the scripts that only a shell starts
 
 
-def located(name: str, environment: Mapping[str, str], places: Iterable[str]) -> str | None:
+def find_executable(name: str, environment: Mapping[str, str], places: Iterable[str]) -> str | None:
     """The file of a command in the first of these directories that has one; a name may have its ending or lack it."""
-    endings = ["", *environment.get("PATHEXT", _ENDINGS).split(";")]
+    endings = ["", *environment.get("PATHEXT", _EXTENSIONS).split(";")]
     if not os.path.splitext(name)[1]:  # npm also leaves a script for Unix shells, without an ending
         endings = [*endings[1:], ""]
     for place in places:
@@ -33,12 +34,12 @@ def located(name: str, environment: Mapping[str, str], places: Iterable[str]) ->
     return None
 
 
-def application(path: str) -> str:
+def get_application(path: str) -> str:
     """The program that CreateProcess is to start for this file."""
-    return _command_prompt() if _is_batch(path) else path
+    return _find_cmd_exe() if _is_batch(path) else path
 
 
-def command_line(path: str, argv: Sequence[str]) -> str:
+def build_command_line(path: str, argv: Sequence[str]) -> str:
     """The text that gives a program exactly these arguments.
 
     Args:
@@ -51,43 +52,43 @@ def command_line(path: str, argv: Sequence[str]) -> str:
     name, is_batch = os.path.basename(path), _is_batch(path)
     for place, word in enumerate(argv):
         if "\0" in word:
-            raise _unsaid(name, place, "contains a null character")
+            raise _make_argument_error(name, place, "contains a null character")
         if is_batch and place and re.search("[\r\n]", word):
-            raise _unsaid(name, place, "contains a newline, which cmd.exe cannot pass to a batch file")
+            raise _make_argument_error(name, place, "contains a newline, which cmd.exe cannot pass to a batch file")
     if is_batch:
-        words = "".join(f" {_for_cmd(word)}" for word in argv[1:])
-        line = f'cmd.exe /e:ON /v:OFF /d /c "{_in_quotes(path)}{words}"'
+        words = "".join(f" {_quote_for_cmd(word)}" for word in argv[1:])
+        line = f'cmd.exe /e:ON /v:OFF /d /c "{_wrap_in_quotes(path)}{words}"'
     else:
-        line = " ".join(map(_for_c, argv))
-    longest = _LONGEST_LINE_OF_CMD if is_batch else LONGEST_TEXT - 1
+        line = " ".join(map(_quote_for_c_runtime, argv))
+    longest = _MAX_CMD_LINE if is_batch else MAX_TEXT_LENGTH - 1
     if len(line) > longest:
         raise PlatformError(f"cannot run {name}: the command line is longer than {longest:,} characters")
     return line
 
 
-def _unsaid(name: str, place: int, why: str) -> PlatformError:
+def _make_argument_error(name: str, place: int, why: str) -> PlatformError:
     which = f"argument {place}" if place else "the command name"
     return PlatformError(f"cannot run {name}: {which} {why}")
 
 
-def _for_c(word: str) -> str:
+def _quote_for_c_runtime(word: str) -> str:
     """Source: "Parsing C command-line arguments" in Microsoft's documentation."""
-    said = re.sub(r'(\\*)"', r'\1\1\\"', word)
+    escaped = re.sub(r'(\\*)"', r'\1\1\\"', word)
     if word and not re.search(r"\s", word):
-        return said
-    said = re.sub(r"(\\+)$", r"\1\1", said)
-    return f'"{said}"'
+        return escaped
+    escaped = re.sub(r"(\\+)$", r"\1\1", escaped)
+    return f'"{escaped}"'
 
 
-def _for_cmd(word: str) -> str:
+def _quote_for_cmd(word: str) -> str:
     """Quote what is not harmless, as Rust's standard library does (``make_bat_command_line``)."""
     if re.fullmatch(r"[\w#$*+\-./:?@\\]*[\w#$*+\-./:?@]", word, re.ASCII):
         return word
     word = re.sub(r'(\\*)"', r'\1\1""', word)
-    return _in_quotes(re.sub(r"(\\+)$", r"\1\1", word))
+    return _wrap_in_quotes(re.sub(r"(\\+)$", r"\1\1", word))
 
 
-def _in_quotes(word: str) -> str:
+def _wrap_in_quotes(word: str) -> str:
     """`%` is followed by an empty part of ``%cd%``, so that no variable is expanded."""
     return f'"{word.replace("%", "%%cd:~,%")}"'
 
@@ -96,9 +97,9 @@ def _is_batch(path: str) -> bool:
     return path.lower().rstrip(". ").endswith((".bat", ".cmd"))
 
 
-def _command_prompt() -> str:
+def _find_cmd_exe() -> str:
     """cmd.exe by its place in Windows: no variable decides which program that is."""
-    room = ctypes.create_unicode_buffer(LONGEST_TEXT)
+    buffer = ctypes.create_unicode_buffer(MAX_TEXT_LENGTH)
     kernel: Any = getattr(ctypes, "WinDLL")("kernel32")  # noqa: B009 - mypy runs on Linux
-    kernel.GetSystemDirectoryW(room, len(room))
-    return f"{room.value}\\cmd.exe"
+    kernel.GetSystemDirectoryW(buffer, len(buffer))
+    return f"{buffer.value}\\cmd.exe"

@@ -10,22 +10,22 @@ import shlex
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
-from ..health.attention import AttentionReason, Needy
+from ..health.attention import AttentionItem, AttentionReason
 from ..model import Ref
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
     from ..overview.overview import Overview
 
-Way: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
+RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
 
 _COMMAND: Final = re.compile(r"`fw ([^`]+)`")
 _FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `Gathering` ends a reason
-_PERSON: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
+_INTERACTIVE_COMMANDS: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
 
 
-class Action(NamedTuple):
+class KeyAction(NamedTuple):
     """A key and the command that it runs.
 
     Attributes:
@@ -39,12 +39,12 @@ class Action(NamedTuple):
     key: str
     label: str
     explanation: str
-    words: Callable[[Selection], str | None]
-    way: Way = "asks"
+    words: Callable[[ActionContext], str | None]
+    way: RunMode = "asks"
     of_entry: bool = True
 
 
-class Selection(NamedTuple):
+class ActionContext(NamedTuple):
     """The overview, options and selected entry from which an action builds its command.
 
     Attributes:
@@ -58,13 +58,13 @@ class Selection(NamedTuple):
     has_named_service: bool = False
     ref: Ref | None = None
 
-    def of(self, command: str, *options: str) -> str | None:
+    def format_entry_command(self, command: str, *options: str) -> str | None:
         """A command about the selected entry, in its own store; ``None`` if no command reaches it there."""
         ref = self.ref or Ref("", "")
         origin = self.overview.origins.get(ref)
         if origin is not None and origin.store is None:
             is_read = command == "get" and origin.is_used
-            return self.alone(command, self.overview.get_name(ref), *options) if is_read else None
+            return self.format_command(command, self.overview.get_name(ref), *options) if is_read else None
         words, given = [command], self.given if origin is None else [f"--store {origin.store}"]
         name = shlex.quote(self.overview.get_argument(ref))
         if self.has_named_service or ref.service not in self.overview.services[:1]:
@@ -77,46 +77,46 @@ class Selection(NamedTuple):
             return " ".join([*words, "--", name])
         return " ".join([command, name, *words[1:]])
 
-    def alone(self, *words: str) -> str:
+    def format_command(self, *words: str) -> str:
         """A command about no entry."""
         return " ".join([*words, *self.given])
 
 
-def given(options: CommonOptions) -> list[str]:
+def list_forwarded_options(options: CommonOptions) -> list[str]:
     """The options of `fw ui` that its commands need too."""
-    return [shlex.quote(word) for word in options.spelled(("store", "profile"))]
+    return [shlex.quote(word) for word in options.to_arguments(("store", "profile"))]
 
 
-def mending(selection: Selection) -> str | None:
+def suggest_fix(selection: ActionContext) -> str | None:
     """The command that a reason for a look at the entry names, or else suggests."""
-    reasons = [each for each in selection.overview.needy if each.ref == selection.ref]
+    reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
     for needy in reasons:
         if (named := split_fix(needy)[1]) is not None:
-            return named if " --store " in named else selection.alone(named)
+            return named if " --store " in named else selection.format_command(named)
     if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
-    return selection.of("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
+    return selection.format_entry_command("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
 
 
-def split_fix(needy: Needy) -> tuple[str, str | None]:
+def split_fix(needy: AttentionItem) -> tuple[str, str | None]:
     """The reason, and the command that it suggests; none for a difference, where the user has to choose a side."""
     found = None if needy.why is AttentionReason.DIFFERS else _FIX.fullmatch(needy.detail)
     return (needy.detail, None) if found is None else (found[1], found[2])
 
 
-def command_in(text: str) -> str | None:
+def find_suggested_command(text: str) -> str | None:
     """The words of the first command that a sentence names."""
     found = _COMMAND.search(text)
     return None if found is None else found[1]
 
 
-def needs_person(words: str) -> bool:
+def is_interactive(words: str) -> bool:
     """Whether a command asks its questions at a terminal."""
-    return words.startswith(_PERSON)
+    return words.startswith(_INTERACTIVE_COMMANDS)
 
 
-def _rule(selection: Selection) -> str | None:
-    for needy in selection.overview.needy:
+def _suggest_rule_command(selection: ActionContext) -> str | None:
+    for needy in selection.overview.needing_attention:
         if needy.ref == selection.ref and needy.why is AttentionReason.REFUSED:
             return split_fix(needy)[1]
     variable = selection.overview.variables.get(selection.ref or Ref("", ""))
@@ -125,21 +125,39 @@ def _rule(selection: Selection) -> str | None:
 
 # No key here moves in k9s, lazygit or vim's lists (h, j, k, l, g, G, n, N), or answers a question (y, n, o).
 ACTIONS: Final = (
-    Action("f", "fix", "run the suggested fix", mending),
-    Action("c", "copy", "copy the value to the clipboard", lambda on: on.of("get", "--copy"), "at once"),
-    Action("v", "view", "show the value for 10 seconds", lambda on: on.of("get"), "at once"),
-    Action("s", "set", "enter a new value", lambda on: on.of("set")),
-    Action("r", "rotate", "rotate the secret", lambda on: on.of("rotate")),
-    Action("d", "delete", "delete the secret", lambda on: on.of("delete")),
-    Action("+", "add", "add a secret", lambda on: on.alone("set"), "completed", False),
-    Action("m", "rename", "rename the secret", lambda on: on.of("rename"), "completed"),
-    Action("z", "restore", "restore the previous version", lambda on: on.of("restore")),
-    Action("R", "random", "replace the value with a random one", lambda on: on.of("set", "--generate")),
-    Action("a", "allow", "allow a request through the broker", _rule, "terminal"),
-    Action("C", "check", "check the project's variables", lambda on: on.alone("check"), "asks", False),
-    Action(
-        "S", "scan", "scan this directory for plaintext copies", lambda on: on.alone("scan . --json"), "asks", False
+    KeyAction("f", "fix", "run the suggested fix", suggest_fix),
+    KeyAction(
+        "c", "copy", "copy the value to the clipboard", lambda on: on.format_entry_command("get", "--copy"), "at once"
     ),
-    Action("P", "checkup", "find this computer's plaintext credentials", lambda on: on.alone("checkup"), "asks", False),
-    Action("x", "doctor", "diagnose problems with your setup", lambda on: on.alone("doctor"), "asks", False),
+    KeyAction("v", "view", "show the value for 10 seconds", lambda on: on.format_entry_command("get"), "at once"),
+    KeyAction("s", "set", "enter a new value", lambda on: on.format_entry_command("set")),
+    KeyAction("r", "rotate", "rotate the secret", lambda on: on.format_entry_command("rotate")),
+    KeyAction("d", "delete", "delete the secret", lambda on: on.format_entry_command("delete")),
+    KeyAction("+", "add", "add a secret", lambda on: on.format_command("set"), "completed", False),
+    KeyAction("m", "rename", "rename the secret", lambda on: on.format_entry_command("rename"), "completed"),
+    KeyAction("z", "restore", "restore the previous version", lambda on: on.format_entry_command("restore")),
+    KeyAction(
+        "R", "random", "replace the value with a random one", lambda on: on.format_entry_command("set", "--generate")
+    ),
+    KeyAction("a", "allow", "allow a request through the broker", _suggest_rule_command, "terminal"),
+    KeyAction("C", "check", "check the project's variables", lambda on: on.format_command("check"), "asks", False),
+    KeyAction(
+        "S",
+        "scan",
+        "scan this directory for plaintext copies",
+        lambda on: on.format_command("scan . --json"),
+        "asks",
+        False,
+    ),
+    KeyAction(
+        "P",
+        "checkup",
+        "find this computer's plaintext credentials",
+        lambda on: on.format_command("checkup"),
+        "asks",
+        False,
+    ),
+    KeyAction(
+        "x", "doctor", "diagnose problems with your setup", lambda on: on.format_command("doctor"), "asks", False
+    ),
 )

@@ -20,33 +20,33 @@ from textual.message import Message
 from textual.widgets import Input, Static
 from textual.worker import WorkerFailed
 
-from ..cli.output import shown
+from ..cli.output import escape_text
 from ..errors import FactoryWagerError
 from ..model import Ref
-from ..overview.details import Details
+from ..overview.details import EntryDetails
 from ..overview.overview import Overview
-from .actions import ACTIONS, Selection, given
-from .commanding import Commanding
+from .actions import ACTIONS, ActionContext, list_forwarded_options
+from .commanding import CommandRunnerApp
 from .keys import FilterInput, Help, KeyBar
-from .lists import LOOKS, RowList
+from .lists import TONE_STYLES, RowList
 from .navigation import Pane
 from .panel import CommandPanel
-from .panes import about, notes, summary
-from .rows import EVERYTHING, Piece, Tone, entry_rows, service_rows
-from .source import Source, state_of_files
+from .panes import render_details, render_notes, render_summary
+from .rows import ALL_SERVICES, StyledText, Tone, build_entry_rows, build_service_rows
+from .source import OverviewSource, stat_watched_files
 from .style import STYLE
 from .value import ValueView
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
 
-_LOOK: Final = 2.0  # seconds between two looks at the files
-_SELDOM: Final = 15  # looks between two gatherings, if the store does not report changes
-_SOON: Final = 0.2  # seconds in which further changes are awaited
+_POLL_INTERVAL: Final = 2.0  # seconds between two looks at the files
+_POLLS_PER_RELOAD: Final = 15  # looks between two gatherings, if the store does not report changes
+_RELOAD_DEBOUNCE: Final = 0.2  # seconds in which further changes are awaited
 _KEYS: Final = {"+": "plus"}  # as Textual calls it
 
 
-class OverviewApp(Commanding, App[None]):
+class OverviewApp(CommandRunnerApp, App[None]):
     """Shows the overview, and reloads it when the store or the project changes.
 
     Args:
@@ -74,17 +74,17 @@ class OverviewApp(Commanding, App[None]):
         self.theme = "ansi-dark"
         self.failure: BaseException | None = None
         self.overview: Overview | None = None
-        self.source = Source(options)
-        self._given = given(options)
+        self.source = OverviewSource(options)
+        self._given = list_forwarded_options(options)
         self._has_named_service = options.service is not None
-        self._details: dict[Ref, tuple[datetime, Details]] = {}  # each with the overview's time
+        self._details: dict[Ref, tuple[datetime, EntryDetails]] = {}  # each with the overview's time
         self._is_gathering = False
         self._wants_anew: bool | None = None  # whether to gather once more, and how
         self._files: tuple[object, ...] = ()
-        self._early: FactoryWagerError | None = None  # there was no screen yet that could show it
+        self._early_error: FactoryWagerError | None = None  # there was no screen yet that could show it
         self._is_open = False
-        self._is_deaf = False
-        self._looks = 0
+        self._cannot_watch = False
+        self._poll_count = 0
         self._interrupted: object = None  # the command that Ctrl-C has asked to stop
 
     def compose(self) -> ComposeResult:
@@ -111,10 +111,10 @@ class OverviewApp(Commanding, App[None]):
         self._is_open = True
         self.query_one("#entries").focus()
         self.show_all()
-        if self._early is not None:
-            self._fail(self._early)
+        if self._early_error is not None:
+            self._fail(self._early_error)
         Thread(target=self._listen, daemon=True).start()
-        self.set_interval(_LOOK, self._look)
+        self.set_interval(_POLL_INTERVAL, self._poll_for_changes)
 
     def on_unmount(self) -> None:
         """Let go of the store."""
@@ -136,7 +136,7 @@ class OverviewApp(Commanding, App[None]):
         """Gather the overview again, once the present gathering is done.
 
         Args:
-            anew: as in `Source.gather`.
+            anew: as in `OverviewSource.gather`.
         """
         self._wants_anew = anew or bool(self._wants_anew)
         if not self._is_gathering:
@@ -152,8 +152,8 @@ class OverviewApp(Commanding, App[None]):
                 await loop.run_in_executor(self.source.thread, work)
             except FactoryWagerError as error:
                 self._fail(error)
-            self._files = state_of_files()  # the audit log has records of this
-            await asyncio.sleep(_SOON)
+            self._files = stat_watched_files()  # the audit log has records of this
+            await asyncio.sleep(_RELOAD_DEBOUNCE)
         self._is_gathering = False
 
     def _begin(self, work: Any) -> None:
@@ -172,11 +172,11 @@ class OverviewApp(Commanding, App[None]):
 
     def show_all(self) -> None:
         """Draw everything anew."""
-        if self.overview is None or not self.has_parts:
+        if self.overview is None or not self.has_widgets:
             return
-        self.query_one("#summary", Static).update(_text([summary(self.overview, self.size.width - 2)]))
+        self.query_one("#summary", Static).update(_build_text([render_summary(self.overview, self.size.width - 2)]))
         services = self.query_one("#services", RowList)
-        services.show(service_rows(self.overview, services.scrollable_content_region.width))
+        services.show(build_service_rows(self.overview, services.scrollable_content_region.width))
         self.show_entries()
 
     def show_entries(self) -> None:
@@ -185,22 +185,22 @@ class OverviewApp(Commanding, App[None]):
             return
         entries = self.query_one("#entries", RowList)
         services = self.query_one("#services", RowList)
-        service = services.selected if services.display else EVERYTHING
+        service = services.selected if services.display else ALL_SERVICES
         text = self.query_one("#filter", Input).value
-        chosen = service if isinstance(service, str) else EVERYTHING
-        entries.show(entry_rows(self.overview, entries.scrollable_content_region.width, chosen, text))
-        self.show_about()
+        chosen = service if isinstance(service, str) else ALL_SERVICES
+        entries.show(build_entry_rows(self.overview, entries.scrollable_content_region.width, chosen, text))
+        self.show_details()
 
-    def show_about(self) -> None:
+    def show_details(self) -> None:
         """Show what is known about the selected entry."""
         if self.overview is None:
             return
         width = max(20, self.query_one("#about").size.width or self.size.width - 4)
-        lines: Iterable[list[Piece]] = ()
+        lines: Iterable[list[StyledText]] = ()
         if (ref := self.selected) is not None:
-            lines = about(self.overview, ref, self._details.get(ref, (None, None))[1], width)
-        self.query_one("#about", Static).update(_text(lines))
-        self.query_one("#notes", Static).update(_text(notes(self.overview, width)))
+            lines = render_details(self.overview, ref, self._details.get(ref, (None, None))[1], width)
+        self.query_one("#about", Static).update(_build_text(lines))
+        self.query_one("#notes", Static).update(_build_text(render_notes(self.overview, width)))
 
     @property
     def selected(self) -> Ref | None:
@@ -208,11 +208,11 @@ class OverviewApp(Commanding, App[None]):
         key = self.query_one("#entries", RowList).selected
         return key if isinstance(key, Ref) else None
 
-    def selection(self) -> Selection | None:
+    def selection(self) -> ActionContext | None:
         """What the next command is about."""
         if self.overview is None:
             return None
-        return Selection(self.overview, self._given, self._has_named_service, self.selected)
+        return ActionContext(self.overview, self._given, self._has_named_service, self.selected)
 
     async def _find_details(self) -> None:
         """Look up what an overview does not have of the selected entry."""
@@ -221,22 +221,24 @@ class OverviewApp(Commanding, App[None]):
             return
         loop = asyncio.get_running_loop()
         try:
-            found = await loop.run_in_executor(self.source.thread, self.source.details, overview, ref)
+            found = await loop.run_in_executor(self.source.thread, self.source.read_details, overview, ref)
         except FactoryWagerError:  # it is gone, or the store is
-            found = Details()
+            found = EntryDetails()
         self._details[ref] = (overview.now, found)
-        self._files = state_of_files()
+        self._files = stat_watched_files()
         if ref == self.selected:
-            self.show_about()
+            self.show_details()
 
     def _fail(self, error: FactoryWagerError) -> None:
         """Show why there is no overview, and how to get one."""
-        if not self.has_parts:
-            self._early = error
+        if not self.has_widgets:
+            self._early_error = error
             return
         hint = error.hint or ""
-        self.query_one("#summary", Static).update(Text("Cannot load secrets. Press F5 to retry.", LOOKS[Tone.URGENT]))
-        self.query_one("#about", Static).update(Text(f"{shown(str(error))}\n\n{shown(hint)}"))
+        self.query_one("#summary", Static).update(
+            Text("Cannot load secrets. Press F5 to retry.", TONE_STYLES[Tone.URGENT])
+        )
+        self.query_one("#about", Static).update(Text(f"{escape_text(str(error))}\n\n{escape_text(hint)}"))
         self.offer(error.hint or "")
 
     # --- changes by others --------------------------------------------------------------------
@@ -246,16 +248,16 @@ class OverviewApp(Commanding, App[None]):
         try:
             self.source.watch(lambda: self.post_message(self.Changed()))
         except FactoryWagerError:  # the store reports nothing, or the screen is closed
-            self._is_deaf = True
+            self._cannot_watch = True
 
-    def _look(self) -> None:
+    def _poll_for_changes(self) -> None:
         """Gather anew when a file has changed, and now and then if the store reports nothing."""
         if self._is_gathering:
             return
-        self._looks += 1
-        if state_of_files() != self._files:
+        self._poll_count += 1
+        if stat_watched_files() != self._files:
             self.gather(anew=True)
-        elif self._is_deaf and self._looks % _SELDOM == 0:
+        elif self._cannot_watch and self._poll_count % _POLLS_PER_RELOAD == 0:
             self.gather(anew=False)
 
     # --- what the user does -------------------------------------------------------------------
@@ -267,7 +269,7 @@ class OverviewApp(Commanding, App[None]):
         if message.rows.id == "services":
             self.show_entries()
         else:
-            self.show_about()
+            self.show_details()
         self._begin(self._find_details)
 
     def on_resize(self) -> None:
@@ -331,7 +333,7 @@ class OverviewApp(Commanding, App[None]):
         self.focus_list()
 
     @property
-    def has_parts(self) -> bool:
+    def has_widgets(self) -> bool:
         """Whether the screen can show anything: it is not being opened or closed."""
         with suppress(ScreenStackError):
             return self._is_open and bool(self.query(KeyBar))
@@ -340,7 +342,7 @@ class OverviewApp(Commanding, App[None]):
     def _handle_exception(self, error: Exception) -> None:
         """Ignore what ends too late to find its place on the screen."""
         reason = error.error if isinstance(error, WorkerFailed) else error
-        if self.has_parts or not isinstance(reason, NoMatches):
+        if self.has_widgets or not isinstance(reason, NoMatches):
             super()._handle_exception(error)
 
     def _fatal_error(self) -> None:
@@ -349,5 +351,5 @@ class OverviewApp(Commanding, App[None]):
         self._close_messages_no_wait()
 
 
-def _text(lines: Iterable[list[Piece]]) -> Text:
-    return Text("\n").join(Text.assemble(*((text, LOOKS[tone]) for text, tone in line)) for line in lines)
+def _build_text(lines: Iterable[list[StyledText]]) -> Text:
+    return Text("\n").join(Text.assemble(*((text, TONE_STYLES[tone]) for text, tone in line)) for line in lines)

@@ -14,46 +14,46 @@ from typing import TYPE_CHECKING, Any, Final
 
 from textual.app import App, SuspendNotSupported
 
-from ..cli.reader import HelpWanted, read, split
-from ..cli.registry import NAMES, load
+from ..cli.reader import HelpRequested, parse_options, split_command_line
+from ..cli.registry import NAMES, load_command
 from ..errors import ArgumentValueError, FactoryWagerError, PlatformError
 from ..flow import Deadline
 from ..model import Ref
-from ..overview.overview import Overview, with_copies
-from ..transports.files.descriptor import readable
+from ..overview.overview import Overview, add_plaintext_copies
+from ..transports.files.descriptor import wait_readable
 from ..transports.processes import Command
 from ..transports.start import run_at_terminal
-from .actions import ACTIONS, Selection, command_in, needs_person
+from .actions import ACTIONS, ActionContext, find_suggested_command, is_interactive
 from .panel import CommandPanel, Question
 from .rows import Tone
-from .running import Running, arguments
-from .value import SECONDS, ValueView
+from .running import ChildCommand, build_fw_argv
+from .value import REVEAL_SECONDS, ValueView
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
-    from .source import Source
+    from .source import OverviewSource
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched
 _NEEDS_TERMINAL: Final = (8, 9)  # exit statuses of errors that a terminal mends
-_OTHER_SCREEN, _FORMER_SCREEN = (
+_ENTER_ALT_SCREEN, _LEAVE_ALT_SCREEN = (
     "\x1b[?1049h\x1b[H\x1b[2J",
     "\x1b[?1049l",
 )  # xterm's alternate screen, without scroll-back
 
 
-class Commanding(App[None]):
+class CommandRunnerApp(App[None]):
     """The base class of `OverviewApp` that confirms and runs commands."""
 
-    source: Source
+    source: OverviewSource
     overview: Overview | None
     _command_words = ""  # the command in the panel
     _command_question = ""
     _command_ref: Ref | None = None  # the secret that was selected for it
     _wants_value = False
-    _command_running: Running | None = None
+    _command_running: ChildCommand | None = None
     _copies: Sequence[Mapping[str, Any]] | None = None
 
-    def selection(self) -> Selection | None:
+    def selection(self) -> ActionContext | None:
         """What the next command is about."""
         raise NotImplementedError
 
@@ -63,7 +63,7 @@ class Commanding(App[None]):
 
     def with_copies(self, overview: Overview) -> Overview:
         """An overview with the copies that the latest search has found."""
-        return overview if self._copies is None else with_copies(overview, self._copies)
+        return overview if self._copies is None else add_plaintext_copies(overview, self._copies)
 
     def action_act(self, key: str) -> None:
         """What a key does."""
@@ -89,7 +89,7 @@ class Commanding(App[None]):
     def offer(self, hint: str) -> None:
         """Offer the command that a hint names, unless the user is busy with another one."""
         panel = self.query_one(CommandPanel)
-        if (words := command_in(hint)) is not None and not panel.display:
+        if (words := find_suggested_command(hint)) is not None and not panel.display:
             self._command_words, self._command_question, self._command_ref = words, "Run this command?", None
             panel.confirm(words, self._command_question)
 
@@ -119,7 +119,7 @@ class Commanding(App[None]):
             self._wants_value = True
             hint = "Type or paste the value (hidden) and press Enter, or Esc to cancel"
             self.query_one(CommandPanel).ask(words, hint, hidden=True)
-        elif needs_person(words) or prints_values(*found):
+        elif is_interactive(words) or prints_values(*found):
             self.run_in_terminal(words)
         else:
             self.start(words)
@@ -134,13 +134,13 @@ class Commanding(App[None]):
         return isinstance(self.focused, Question)
 
     def _check_command(self) -> tuple[str, CommonOptions] | None:
-        """The command in the panel, as `checked` reads it; if it is invalid, the panel says why."""
+        """The command in the panel, as `parse_command` reads it; if it is invalid, the panel says why."""
         try:
-            return checked(self._command_words)
+            return parse_command(self._command_words)
         except (FactoryWagerError, ValueError) as error:
             panel = self.query_one(CommandPanel)
             panel.start(self._command_words)
-            panel.say(f"error: {error}", Tone.URGENT)
+            panel.add_line(f"error: {error}", Tone.URGENT)
             return None
 
     def _takes_value(self, command: str, options: CommonOptions) -> bool:
@@ -163,9 +163,9 @@ class Commanding(App[None]):
 
         def say(text: str, passing: bool) -> None:
             tone = Tone.URGENT if text.startswith("error: ") else Tone.QUIET
-            panel.say(text, tone, passing=passing)
+            panel.add_line(text, tone, passing=passing)
 
-        running = self._command_running = Running(
+        running = self._command_running = ChildCommand(
             words, say, {**os.environ, "COLUMNS": str(max(40, self.size.width - 4))}
         )
         try:
@@ -173,18 +173,18 @@ class Commanding(App[None]):
         finally:
             running.stop()
             self._command_running = None
-        command, options = checked(words)
+        command, options = parse_command(words)
         if command == "scan" and options.json and status in (0, *_FOUND):
             found = self._copies = json.loads(running.out)["found"]
             number = len(found)
-            panel.say(
+            panel.add_line(
                 f"Found {number} plaintext {'copy' if number == 1 else 'copies'}.", Tone.SOON if number else Tone.GOOD
             )
         else:
             for line in running.out.decode("utf-8", "replace").splitlines():
-                panel.say(line)
+                panel.add_line(line)
             if status == 0:
-                panel.say("Done.", Tone.GOOD)
+                panel.add_line("Done.", Tone.GOOD)
         if status in _NEEDS_TERMINAL:
             self.run_in_terminal(words)
         else:
@@ -195,15 +195,15 @@ class Commanding(App[None]):
         panel, loop = self.query_one(CommandPanel), asyncio.get_running_loop()
         panel.start(words)
         try:
-            result = await loop.run_in_executor(self.source.thread, self.source.perform, words)
+            result = await loop.run_in_executor(self.source.thread, self.source.run_command, words)
         except FactoryWagerError as error:
             if error.is_protected:  # the prompt needs the terminal
                 self.run_in_terminal(words, shows_value=True)
             else:
-                panel.say(f"error: {error}", Tone.URGENT)
+                panel.add_line(f"error: {error}", Tone.URGENT)
             return
         for note in result.notes:
-            panel.say(note, Tone.QUIET)
+            panel.add_line(note, Tone.QUIET)
         if result.value is None:
             return
         if (selection := self.selection()) is not None and selection.ref == ref:
@@ -221,21 +221,21 @@ class Commanding(App[None]):
             with self.suspend():
                 signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is the command's; it does not inherit this
                 try:
-                    _write(f"{_OTHER_SCREEN}$ fw {words}\n")
-                    status = run_at_terminal(Command(arguments(words), os.environ))
+                    _write(f"{_ENTER_ALT_SCREEN}$ fw {words}\n")
+                    status = run_at_terminal(Command(build_fw_argv(words), os.environ))
                     with suppress(KeyboardInterrupt):
                         signal.signal(signal.SIGINT, signal.default_int_handler)
                         _write("\nPress Enter to return. ")
                         is_limited = shows_value and status == 0 and os.name != "nt"
-                        if not is_limited or readable([sys.stdin.fileno()], Deadline(SECONDS)):
+                        if not is_limited or wait_readable([sys.stdin.fileno()], Deadline(REVEAL_SECONDS)):
                             sys.stdin.readline()
                 finally:
-                    _write(_FORMER_SCREEN)
+                    _write(_LEAVE_ALT_SCREEN)
                     signal.signal(signal.SIGINT, handler)
         except (SuspendNotSupported, PlatformError) as error:
-            panel.say(str(error) or "This command is interactive. Run it in a terminal.", Tone.URGENT)
+            panel.add_line(str(error) or "This command is interactive. Run it in a terminal.", Tone.URGENT)
             return
-        panel.say(
+        panel.add_line(
             "Done." if status == 0 else f"Exited with status {status}.", Tone.GOOD if status == 0 else Tone.URGENT
         )
         self.gather(anew=True)
@@ -252,19 +252,19 @@ class Commanding(App[None]):
         return was_open
 
 
-def checked(words: str) -> tuple[str, CommonOptions]:
+def parse_command(words: str) -> tuple[str, CommonOptions]:
     """The command that the words name, and its options.
 
     Raises:
         ArgumentValueError: they are no command line of this program, or they contain a value.
         ValueError: a quotation mark is missing.
     """
-    line = split(shlex.split(words))
+    line = split_command_line(shlex.split(words))
     if line.command not in NAMES:
         raise ArgumentValueError("unknown command")
     try:
-        options = read(load(line.command).Options, line.arguments, f"fw {line.command}")
-    except HelpWanted:
+        options = parse_options(load_command(line.command).Options, line.arguments, f"fw {line.command}")
+    except HelpRequested:
         raise ArgumentValueError(f"run `fw {line.command} --help` in a terminal to see the help") from None
     if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):
         raise ArgumentValueError("do not type the value here; a hidden prompt will ask for it")

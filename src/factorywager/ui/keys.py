@@ -13,13 +13,13 @@ from textual.screen import ModalScreen
 from textual.widget import Widget
 from textual.widgets import Input, Static
 
-from ..cli.output import shown
-from .actions import ACTIONS, Selection
+from ..cli.output import escape_text
+from .actions import ACTIONS, ActionContext
 from .lists import RowList
 from .navigation import Pane
 
-_ALWAYS: Final = (("/", "filter", "filter"), ("?", "help", "explain"), ("q", "quit", "quit"))
-_MOVING: Final = (
+_PINNED_KEYS: Final = (("/", "filter", "filter"), ("?", "help", "explain"), ("q", "quit", "quit"))
+_NAVIGATION_HELP: Final = (
     ("j k  ↓ ↑", "move down or up"),
     ("g G  Home End", "go to the top or bottom"),
     ("PgDn PgUp", "move by a page (also Ctrl-F, Ctrl-B)"),
@@ -61,7 +61,7 @@ class KeyBar(Widget):
     def render(self) -> Text:
         """The keys."""
         text = Text(no_wrap=True, end="")
-        for key, label, _ in self._fitting():
+        for key, label, _ in self._list_visible_keys():
             text.append(key, "bold")
             text.append(f" {label}  ", "dim")
         return text
@@ -69,21 +69,21 @@ class KeyBar(Widget):
     async def on_click(self, event: events.Click) -> None:
         """Do what the key under the mouse does."""
         left = event.x - self.styles.padding.left
-        for key, label, action in self._fitting():
+        for key, label, action in self._list_visible_keys():
             left -= len(key) + len(label) + 3
             if left < 0:
                 await self.app.run_action(action, self.app)
                 return
 
-    def _fitting(self) -> list[tuple[str, str, str]]:
-        room = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _ALWAYS)
+    def _list_visible_keys(self) -> list[tuple[str, str, str]]:
+        room = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _PINNED_KEYS)
         found = []
         for each in ACTIONS:
             room -= len(each.key) + len(each.label) + 3
             if room < 0:
                 break
             found.append((each.key, each.label, f"act('{each.key}')"))
-        return [*found, *_ALWAYS]
+        return [*found, *_PINNED_KEYS]
 
 
 class Help(ModalScreen[None]):
@@ -91,7 +91,7 @@ class Help(ModalScreen[None]):
 
     BINDINGS: ClassVar[list[BindingType]] = [Binding("escape,q,question_mark,enter", "dismiss", "back")]
 
-    def __init__(self, selection: Selection | None) -> None:
+    def __init__(self, selection: ActionContext | None) -> None:
         super().__init__()
         self._selection = selection
 
@@ -106,7 +106,7 @@ class Help(ModalScreen[None]):
         table = Table.grid(padding=(0, 2))
         table.add_column(style="bold", no_wrap=True)
         table.add_column(overflow="fold")
-        for key, explanation in _MOVING:
+        for key, explanation in _NAVIGATION_HELP:
             table.add_row(key, explanation)
         table.add_row()
         table.add_row("", Text("Nothing is changed until you confirm with y.", "dim"))
@@ -115,6 +115,6 @@ class Help(ModalScreen[None]):
             text = Text(action.explanation)
             if selection is not None and (selection.ref is not None or not action.of_entry):
                 words = action.words(selection)
-                text.append("" if words is None else f"\nfw {shown(words)}", "dim")
+                text.append("" if words is None else f"\nfw {escape_text(words)}", "dim")
             table.add_row(action.key, text)
         return table

@@ -17,10 +17,10 @@ from textual.strip import Strip
 
 from ..model import Ref
 from .navigation import NAVIGATION, count_lines
-from .rows import Row, Tone
+from .rows import ListRow, Tone
 
 # The terminal's own colours, so that they suit a dark and a light one.
-LOOKS: Final[Mapping[Tone, Style]] = {
+TONE_STYLES: Final[Mapping[Tone, Style]] = {
     Tone.PLAIN: Style(),
     Tone.QUIET: Style(dim=True),
     Tone.HEAD: Style(bold=True),
@@ -28,7 +28,7 @@ LOOKS: Final[Mapping[Tone, Style]] = {
     Tone.SOON: Style(color="yellow"),
     Tone.GOOD: Style(color="green"),
 }
-_CHOSEN: Final = Style(reverse=True)
+_SELECTED_STYLE: Final = Style(reverse=True)
 
 
 class RowList(ScrollView):
@@ -54,7 +54,7 @@ class RowList(ScrollView):
 
     def __init__(self, *, id: str) -> None:  # noqa: A002 - Textual's name for it
         super().__init__(id=id)
-        self.rows: Sequence[Row] = ()
+        self.rows: Sequence[ListRow] = ()
         self._at: list[int] = []  # the rows that can be selected
         self._cursor = 0  # an index of these
 
@@ -63,7 +63,7 @@ class RowList(ScrollView):
         """The key of the selected row."""
         return self.rows[self._at[self._cursor]].key if self._at else None
 
-    def show(self, rows: Sequence[Row]) -> None:
+    def show(self, rows: Sequence[ListRow]) -> None:
         """Show these rows in place of the others; the cursor stays on its row, or near it if that is gone."""
         before = self.selected
         self.rows = rows
@@ -90,10 +90,10 @@ class RowList(ScrollView):
             return Strip.blank(width, self.rich_style)
         is_chosen = bool(self._at) and self.rows[at].key == self.selected
         segments = []
-        for text, tone in self.rows[at].fitted(width):
-            look = LOOKS[tone]
+        for text, tone in self.rows[at].fit(width):
+            look = TONE_STYLES[tone]
             if is_chosen:
-                look = _CHOSEN if self.has_focus else look + Style(bold=True, dim=False)
+                look = _SELECTED_STYLE if self.has_focus else look + Style(bold=True, dim=False)
             segments.append(Segment(text, self.rich_style + look))
         return Strip(segments).adjust_cell_length(width, self.rich_style)
 

@@ -13,15 +13,15 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Input, Static
 
-from ..cli.output import shown
-from .lists import LOOKS
+from ..cli.output import escape_text
+from .lists import TONE_STYLES
 from .navigation import Pane
 from .rows import Tone
 
-_MOST: Final = 200  # lines of one command
+_MAX_LINES: Final = 200  # lines of one command
 
 
-class Line(Input):
+class PanelInput(Input):
     """An input for words, or for a value, which is not shown and may have several lines."""
 
     def _on_paste(self, event: events.Paste) -> None:
@@ -54,13 +54,13 @@ class CommandPanel(Vertical):
     def __init__(self) -> None:
         super().__init__()
         self._lines: list[tuple[str, Tone]] = []
-        self._is_passing = False  # the last line will be replaced
+        self._is_transient = False  # the last line will be replaced
 
     def compose(self) -> ComposeResult:
         """The parts."""
         yield Static(id="words")
         yield Question()
-        yield Line(id="line", compact=True)
+        yield PanelInput(id="line", compact=True)
         with Pane(id="log"):
             yield Static(id="said")
 
@@ -68,7 +68,7 @@ class CommandPanel(Vertical):
         """Show a command, and ask whether to run it."""
         self.start(words)
         widget = self.query_one(Question)
-        widget.update(Text.assemble((f"{question} [y/N]", LOOKS[Tone.SOON]), ("  o: add options", "dim")))
+        widget.update(Text.assemble((f"{question} [y/N]", TONE_STYLES[Tone.SOON]), ("  o: add options", "dim")))
         widget.display = True
         self.screen.set_focus(widget)
 
@@ -79,7 +79,7 @@ class CommandPanel(Vertical):
             hint: stands where the text will be.
         """
         self.start(words)
-        line = self.query_one(Line)
+        line = self.query_one(PanelInput)
         line.password = hidden
         line.value = ""
         line.placeholder = hint
@@ -88,28 +88,28 @@ class CommandPanel(Vertical):
 
     def start(self, words: str) -> None:
         """Show a command that runs."""
-        self._lines, self._is_passing = [], False
-        self.query_one("#words", Static).update(Text.assemble(("$ ", "dim"), (f"fw {shown(words)}", "bold")))
-        self.query_one(Line).display = self.query_one(Question).display = False
+        self._lines, self._is_transient = [], False
+        self.query_one("#words", Static).update(Text.assemble(("$ ", "dim"), (f"fw {escape_text(words)}", "bold")))
+        self.query_one(PanelInput).display = self.query_one(Question).display = False
         self._show()
         self.display = True
 
-    def say(self, text: str, tone: Tone = Tone.PLAIN, *, passing: bool = False) -> None:
+    def add_line(self, text: str, tone: Tone = Tone.PLAIN, *, passing: bool = False) -> None:
         """Add a line.
 
         Args:
             passing: the next line takes its place.
         """
-        if self._is_passing:
+        if self._is_transient:
             self._lines.pop()
-        self._is_passing = passing and bool(text)
+        self._is_transient = passing and bool(text)
         if text or not passing:
-            self._lines = [*self._lines, (shown(text), tone)][-_MOST:]
+            self._lines = [*self._lines, (escape_text(text), tone)][-_MAX_LINES:]
         self._show()
 
     def close(self) -> None:
         """Show no command."""
-        line = self.query_one(Line)
+        line = self.query_one(PanelInput)
         line.value = ""
         cached_cell_len.cache_clear()  # Rich keeps texts whose width it had to look up, and so a value that was typed
         line.display = self.query_one(Question).display = False
@@ -126,7 +126,7 @@ class CommandPanel(Vertical):
         self.post_message(self.Completed(text))
 
     def _show(self) -> None:
-        lines = Text("\n").join(Text(text, LOOKS[tone]) for text, tone in self._lines)
+        lines = Text("\n").join(Text(text, TONE_STYLES[tone]) for text, tone in self._lines)
         self.query_one("#said", Static).update(lines)
         log = self.query_one("#log")
         log.display = bool(self._lines)

@@ -17,18 +17,20 @@ from ..transports.processes import IMPORT_PATH, Command
 from ..transports.start import StartedProcess, start
 
 _CHUNK: Final = 1 << 16
-_LONGEST: Final = 1 << 24  # bytes of standard output that are kept
-_CLEARED: Final = "\x1b[K"  # begins a line of progress
-_CODE: Final = "import sys; sys.path.insert(0, sys.argv.pop(1)); from factorywager.cli.main import program; program()"
+_MAX_OUTPUT_BYTES: Final = 1 << 24  # bytes of standard output that are kept
+_CLEAR_LINE: Final = "\x1b[K"  # begins a line of progress
+_BOOTSTRAP_CODE: Final = (
+    "import sys; sys.path.insert(0, sys.argv.pop(1)); from factorywager.cli.main import program; program()"
+)
 _SEQUENCE: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
-def arguments(words: str) -> list[str]:
+def build_fw_argv(words: str) -> list[str]:
     """The argv of a command of this program."""
-    return [sys.executable, "-P", "-c", _CODE, IMPORT_PATH, *shlex.split(words)]
+    return [sys.executable, "-P", "-c", _BOOTSTRAP_CODE, IMPORT_PATH, *shlex.split(words)]
 
 
-class Running:
+class ChildCommand:
     """An `fw` command in a child process, which can be stopped.
 
     Args:
@@ -44,7 +46,7 @@ class Running:
     ) -> None:
         self.out = bytearray()
         self._words = words
-        self._say = say
+        self._on_line = say
         self._environment = {**environment, INTERACTIVE.variable: "0", "NO_COLOR": "1", "TERM": "xterm"}
         self._process: StartedProcess | None = None
 
@@ -57,16 +59,19 @@ class Running:
         Raises:
             PlatformError: it cannot be started.
         """
-        heard, terminal = _terminal()
+        heard, terminal = _open_pty()
         given, giving = os.pipe()
         reading, out = os.pipe()
         try:
-            self._process = start(Command(arguments(self._words), self._environment), given, out, terminal)
+            self._process = start(Command(build_fw_argv(self._words), self._environment), given, out, terminal)
         finally:
             for descriptor in (terminal, given, out):
                 os.close(descriptor)
         ends = asyncio.gather(
-            asyncio.to_thread(_give, giving, value), self._collect(reading), self._hear(heard), return_exceptions=True
+            asyncio.to_thread(_write_stdin, giving, value),
+            self._read_stdout(reading),
+            self._read_stderr(heard),
+            return_exceptions=True,
         )
         status = await asyncio.to_thread(self._process.wait)
         await ends
@@ -77,16 +82,16 @@ class Running:
         if self._process is not None and self._process.poll() is None:
             self._process.send_signal(signal.SIGTERM if os.name == "nt" else signal.SIGINT)
 
-    async def _collect(self, descriptor: int) -> None:
+    async def _read_stdout(self, descriptor: int) -> None:
         """Keep what it writes to standard output."""
         try:
             while chunk := await asyncio.to_thread(_read, descriptor):
-                if len(self.out) < _LONGEST:
+                if len(self.out) < _MAX_OUTPUT_BYTES:
                     self.out += chunk
         finally:
             os.close(descriptor)
 
-    async def _hear(self, descriptor: int) -> None:
+    async def _read_stderr(self, descriptor: int) -> None:
         """Pass on what it writes to standard error."""
         text = ""
         try:
@@ -94,17 +99,17 @@ class Running:
                 text += chunk.decode("utf-8", "replace").replace("\r\n", "\n")
                 *lines, text = text.split("\n")
                 for line in lines:
-                    self._say(_plain(line), False)
-                if text.startswith(f"\r{_CLEARED}"):
-                    self._say(_plain(text), True)
+                    self._on_line(_strip_escapes(line), False)
+                if text.startswith(f"\r{_CLEAR_LINE}"):
+                    self._on_line(_strip_escapes(text), True)
                     text = text[text.rfind("\r") :]
         finally:
             os.close(descriptor)
-        if _plain(text):
-            self._say(_plain(text), False)
+        if _strip_escapes(text):
+            self._on_line(_strip_escapes(text), False)
 
 
-def _terminal() -> tuple[int, int]:
+def _open_pty() -> tuple[int, int]:
     """A terminal for standard error, because a command shows its progress only there; a pipe on Windows."""
     if sys.platform == "win32":
         return os.pipe()
@@ -118,7 +123,7 @@ def _terminal() -> tuple[int, int]:
     return ours, theirs
 
 
-def _give(descriptor: int, value: bytes) -> None:
+def _write_stdin(descriptor: int, value: bytes) -> None:
     try:
         with suppress(BrokenPipeError), memoryview(value) as left:
             done = 0
@@ -135,5 +140,5 @@ def _read(descriptor: int) -> bytes:
         return b""
 
 
-def _plain(line: str) -> str:
+def _strip_escapes(line: str) -> str:
     return _SEQUENCE.sub("", line.rsplit("\r", 1)[-1]).strip()

@@ -11,16 +11,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ..cli.output import Output
-from ..cli.reader import read, split
-from ..cli.registry import load
+from ..cli.reader import parse_options, split_command_line
+from ..cli.registry import load_command
 from ..cli.session import Session
 from ..errors import ArgumentValueError, FactoryWagerError
 from ..model.home import default_home, state_directory
-from ..overview.current import gathering
-from ..overview.details import Details, details
+from ..overview.current import create_overview_builder
+from ..overview.details import EntryDetails, read_entry_details
 from ..overview.overview import Overview
 from ..project import current
-from ..project.location import LOCAL, NAME, PYPROJECT
+from ..project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..stores.team.file import FILE
 
 if TYPE_CHECKING:
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from ..model import Ref
     from ..stores.abilities import Watch
 
-_FILES: Final = (NAME, LOCAL, PYPROJECT, FILE)
+_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT, FILE)
 
 
-class Source:
+class OverviewSource:
     """Reads overviews and entry details from the store, and watches it for changes.
 
     Args:
@@ -56,47 +56,47 @@ class Source:
             FactoryWagerError: the entries cannot be listed.
         """
         if anew:
-            self._end()
-        session = self._opened()
+            self._close_session()
+        session = self._get_session()
         try:
-            found = gathering(session, everywhere=None)
+            found = create_overview_builder(session, everywhere=None)
         except ArgumentValueError as error:  # the project's file has a mistake; its entries are there all the same
-            found = gathering(session, everywhere=None, services=(session.settings.service,))
-            found.miss("the manifest", error)
-        parts = list(found.parts())
+            found = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
+            found.record_failure("the manifest", error)
+        parts = list(found.list_steps())
         for name, part in parts:
             try:
                 session.run(part)
             except FactoryWagerError as error:
                 if name == "entries":
                     raise
-                found.miss(name, error)
+                found.record_failure(name, error)
             if self._is_closed:
                 return
             show(found.overview._replace(is_partial=part is not parts[-1][1]))
 
-    def details(self, overview: Overview, ref: Ref) -> Details:
+    def read_details(self, overview: Overview, ref: Ref) -> EntryDetails:
         """What is known about one entry."""
-        session = self._opened()
+        session = self._get_session()
         resolver = partial(current.resolver, session)
         variable = overview.variables.get(ref) if ref.service in overview.services else None
         if (origin := overview.origins.get(ref)) is None:
-            return session.run(details(session.operations, resolver, variable, ref))
+            return session.run(read_entry_details(session.operations, resolver, variable, ref))
         if origin.store is None:
-            return Details()
-        with closing(session.another(origin.store)) as operations:
-            return session.run(details(operations, resolver, variable, ref))
+            return EntryDetails()
+        with closing(session.open_store(origin.store)) as operations:
+            return session.run(read_entry_details(operations, resolver, variable, ref))
 
-    def perform(self, words: str) -> Result[Any]:
+    def run_command(self, words: str) -> Result[Any]:
         """Run a command that asks nothing, and return its outcome.
 
         Raises:
             FactoryWagerError: it fails.
         """
-        line = split(shlex.split(words))
-        command = load(line.command)
-        session = Session(line.command, read(command.Options, line.arguments, "fw"), _silent())
-        session.stop_asking()
+        line = split_command_line(shlex.split(words))
+        command = load_command(line.command)
+        session = Session(line.command, parse_options(command.Options, line.arguments, "fw"), _create_quiet_output())
+        session.disable_prompts()
         try:
             return command.run(session, session.options)
         finally:
@@ -108,8 +108,8 @@ class Source:
         Raises:
             FactoryWagerError: the store reports no changes.
         """
-        session = Session("ui", self._options, _silent())
-        session.stop_asking()
+        session = Session("ui", self._options, _create_quiet_output())
+        session.disable_prompts()
         try:
             self._watch = session.run(session.operations.watch(None))
             while not self._is_closed:
@@ -123,29 +123,29 @@ class Source:
         self._is_closed = True
         if self._watch is not None:
             self._watch.close()
-        self.thread.submit(self._end)
+        self.thread.submit(self._close_session)
         self.thread.shutdown(wait=False)  # a server may take long to answer
 
-    def _opened(self) -> Session:
+    def _get_session(self) -> Session:
         if self._session is None:
-            self._session = Session("ui", self._options, _silent())
-            self._session.stop_asking()
+            self._session = Session("ui", self._options, _create_quiet_output())
+            self._session.disable_prompts()
         return self._session
 
-    def _end(self) -> None:
+    def _close_session(self) -> None:
         if self._session is not None:
             self._session.close()
             self._session = None
 
 
-def _silent() -> Output:
+def _create_quiet_output() -> Output:
     """Notes and warnings would be written over the screen."""
     output = Output()
     output.quiet = True
     return output
 
 
-def state_of_files() -> tuple[object, ...]:
+def stat_watched_files() -> tuple[object, ...]:
     """Changes whenever a file does that the overview depends on: the project's, the audit log, refused requests."""
     paths = [os.path.join(os.getcwd(), name) for name in _FILES]
     with suppress(FactoryWagerError):
@@ -154,10 +154,10 @@ def state_of_files() -> tuple[object, ...]:
     with suppress(OSError):
         uses = os.path.join(state or "", "uses")
         paths += [os.path.join(uses, name) for name in sorted(os.listdir(uses)) if name.endswith(".log")]
-    return tuple(map(_mark, paths))
+    return tuple(map(_stat_file, paths))
 
 
-def _mark(path: str) -> object:
+def _stat_file(path: str) -> object:
     try:
         found = os.stat(path)
     except OSError:

@@ -13,15 +13,15 @@ from textual.strip import Strip
 from textual.timer import Timer
 from textual.widget import Widget
 
-from ..cli.output import shown
-from ..cli.terminal.width import width as width_of
+from ..cli.output import escape_text
+from ..cli.terminal.width import display_width as width_of
 
 if TYPE_CHECKING:
     from ..model import Secret
 
-SECONDS: Final = 10
-_LINES: Final = 5
-_LOOK: Final = Style(color="green", bold=True)
+REVEAL_SECONDS: Final = 10
+_MAX_LINES: Final = 5
+_VALUE_STYLE: Final = Style(color="green", bold=True)
 
 
 class ValueView(Widget):
@@ -47,8 +47,8 @@ class ValueView(Widget):
     def show(self, value: Secret) -> None:
         """Show a value, which this wipes when the time is over."""
         self.forget()
-        self._value, self._left = value, SECONDS
-        self._timer = self.set_interval(1.0, self._pass)
+        self._value, self._left = value, REVEAL_SECONDS
+        self._timer = self.set_interval(1.0, self._count_down)
         self.display = True
         self.refresh(layout=True)
 
@@ -73,19 +73,19 @@ class ValueView(Widget):
         if self._value is None or y >= self.size.height:
             return Strip.blank(width)
         if y == self.size.height - 1:
-            is_cut = next(islice(_lines(self._value, width), _LINES, None), None) is not None
+            is_cut = next(islice(_wrap_value(self._value, width), _MAX_LINES, None), None) is not None
             note = f"hides in {self._left} s{'; truncated, press c to copy all of it' if is_cut else ''}"
             return Strip([Segment(note, Style(dim=True))]).adjust_cell_length(width)
-        line = next(islice(_lines(self._value, width), y, None), [])
-        segments = [Segment(character, _LOOK) for character in line]
+        line = next(islice(_wrap_value(self._value, width), y, None), [])
+        segments = [Segment(character, _VALUE_STYLE) for character in line]
         return Strip(segments, sum(map(width_of, line))).extend_cell_length(width)
 
     def get_content_height(self, container: object, viewport: object, width: int) -> int:
         """A line for the time, and as many for the value as it needs."""
-        lines = () if self._value is None else islice(_lines(self._value, max(2, width)), _LINES)
+        lines = () if self._value is None else islice(_wrap_value(self._value, max(2, width)), _MAX_LINES)
         return 1 + sum(1 for _ in lines)
 
-    def _pass(self) -> None:
+    def _count_down(self) -> None:
         self._left -= 1
         if self._left <= 0:
             self.forget()
@@ -93,11 +93,11 @@ class ValueView(Widget):
             self.refresh()
 
 
-def _lines(value: Secret, width: int) -> Iterator[list[str]]:
+def _wrap_value(value: Secret, width: int) -> Iterator[list[str]]:
     """The value's characters, as many in a line as fit."""
     line: list[str] = []
     left = width
-    for character in _characters(value):
+    for character in _decode_characters(value):
         left -= width_of(character)
         if left < 0:
             yield line
@@ -106,11 +106,11 @@ def _lines(value: Secret, width: int) -> Iterator[list[str]]:
     yield line
 
 
-def _characters(value: Secret) -> Iterator[str]:
+def _decode_characters(value: Secret) -> Iterator[str]:
     """The value's characters; what is not text, and what could move the cursor, is escaped."""
     decoder = getincrementaldecoder("utf-8")("backslashreplace")
     with value.bytes as view:
         for byte in view:
             for character in decoder.decode(bytes((byte,))):
-                yield from shown(character)
+                yield from escape_text(character)
     yield from decoder.decode(b"", final=True)

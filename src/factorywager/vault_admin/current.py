@@ -10,27 +10,27 @@ if TYPE_CHECKING:
     from ..cli.session import Session
     from ..operations import Operations
     from ..stores.vault.store import VaultStore
-    from .vault import Vault
+    from .vault import VaultOperations
 
 
-def passphrase(session: Session) -> Secret:
+def ask_passphrase(session: Session) -> Secret:
     """The vault's passphrase: typed once, however often the vault is opened."""
-    return Secret(session.once(_typed).secret.bytes)
+    return Secret(session.get_cached(_prompt_passphrase).secret.bytes)
 
 
-def say_made(session: Session, vault: VaultStore, path: str) -> None:
+def report_created(session: Session, vault: VaultStore, path: str) -> None:
     """Report that a first `set` has made the vault, and how it is opened."""
     mode, file = vault.access.keys.pin.mode().value, session.settings.vault_passphrase_file
     openers = {"passphrase": "your passphrase file", "sealed": "a key in the keyring"}
     opener = openers.get(mode, "a key file")
     session.output.note(f"created a vault in {path}, protected by {opener} (run `fw vault rekey` to change this)")
     if file and mode == "passphrase":
-        from .commands.passphrases import passphrase_in
+        from .commands.passphrases import make_passphrase_reader
 
-        passphrase_in(session, file)().wipe()  # warns if it is weak
+        make_passphrase_reader(session, file)().wipe()  # warns if it is weak
 
 
-class _Typed:
+class _CachedPassphrase:
     """A passphrase, wiped when the run ends."""
 
     def __init__(self, secret: Secret) -> None:
@@ -40,13 +40,13 @@ class _Typed:
         self.secret.wipe()
 
 
-def _typed(session: Session) -> _Typed:
-    return _Typed(session.prompts.secret("Vault passphrase"))
+def _prompt_passphrase(session: Session) -> _CachedPassphrase:
+    return _CachedPassphrase(session.prompts.secret("Vault passphrase"))
 
 
 def operations(session: Session) -> Operations:
     """The vault's entries, for the commands that are about it, whatever store was chosen."""
-    return session.once(_operations)
+    return session.get_cached(_operations)
 
 
 def _operations(session: Session) -> Operations:
@@ -56,8 +56,8 @@ def _operations(session: Session) -> Operations:
     return session.operations_on(session.make_vault(session.settings))
 
 
-def vault(session: Session) -> Vault:
+def vault(session: Session) -> VaultOperations:
     """The vault itself."""
-    from .vault import Vault
+    from .vault import VaultOperations
 
-    return Vault(operations(session))
+    return VaultOperations(operations(session))

@@ -12,7 +12,7 @@ from typing import Any
 
 from ..errors import AccessDeniedError, ConflictError, InteractionNotAllowedError, NotFoundError, PlatformError
 from ..flow import Flow
-from ..history.archived import Archived
+from ..history.archived import HistoryStore
 from ..model import Info, Ref, Secret
 from ..model.operation import Verb
 from ..model.shell import quote_argument
@@ -20,7 +20,7 @@ from ..operations import Operations
 from ..stores.abilities import Former
 from ..stores.split import SplitKeyring
 from ..stores.store import Options
-from ..stores.whole import WholeEntry
+from ..stores.whole import FullEntry
 
 
 class ProjectMove:
@@ -96,14 +96,14 @@ class ProjectMove:
     def _copy(self, service: str, values: Mapping[Ref, Secret], infos: Mapping[Ref, Info]) -> Flow[None]:
         if self._to_vault:
             wholes = [
-                WholeEntry(ref, Former(value, infos[ref].modified), created=infos[ref].created)
+                FullEntry(ref, Former(value, infos[ref].modified), created=infos[ref].created)
                 for ref, value in values.items()
             ]
-            yield from self._target.combine(wholes, lambda old, new: new if old is None else None, self._terms())
+            yield from self._target.merge_entries(wholes, lambda old, new: new if old is None else None, self._terms())
         else:  # a keyring dates each write itself, so its history has to keep the real dates
-            with closing(Archived(self._store, keeping=False)) as now:
+            with closing(HistoryStore(self._store, keeping=False)) as now:
                 dated = yield from self._list(now, service)
-            with closing(Archived(self._target, keeping=False)) as target:
+            with closing(HistoryStore(self._target, keeping=False)) as target:
                 for ref, value in values.items():
                     yield from target.set(ref, value, self._terms(), Options(dated[ref].expires))
                     if (written := dated[ref].modified) is not None:

@@ -13,26 +13,28 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 from ..errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
 from ..flow import Flow
-from ..ledger.records import SERVICE, is_kept
-from ..ledger.sealed import KeyStore, directories, vault_of
-from ..offline.copies import ROOM as OFFLINE
+from ..ledger.records import SERVICE, is_saved_value
+from ..ledger.sealed import KeyStore, list_record_directories, open_record_vault
+from ..offline.copies import RECORD_KIND as OFFLINE
 from ..stores.abilities import Diagnosis
-from ..stores.provider import is_alone
-from ..stores.registry import PROVIDERS, Registry, open_own, opened
+from ..stores.provider import is_user_store
+from ..stores.registry import PROVIDERS, Registry, open_provider, open_user_store
 from ..stores.team import place
 from ..stores.team.file import STORE as TEAM
-from ..stores.vault.examine import contents
-from ..stores.vault.translate import REPAIR
+from ..stores.vault.examine import examine_contents
+from ..stores.vault.translate import REPAIR_HINT
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
     from ..operations import Operations
-    from ..stores.vault.salvage import Saved
+    from ..stores.vault.salvage import RepairResult
     from ..stores.vault.store import VaultStore
 
 T = TypeVar("T")
 
-_LATER: Final = re.compile(r"-\d+$")  # the same store at another address: see `ledger.sealed.directory_of`
+_NUMERIC_SUFFIX: Final = re.compile(
+    r"-\d+$"
+)  # the same store at another address: see `ledger.sealed.find_record_directory`
 
 
 class StoreRecords(NamedTuple):
@@ -48,24 +50,24 @@ class StoreRecords(NamedTuple):
     store: str
 
 
-class Repaired(NamedTuple):
+class RecordsRepairResult(NamedTuple):
     """The outcome of repairing one internal vault, ``room``. ``failure`` is set if it could not be opened."""
 
     room: StoreRecords
-    saved: Saved | None
+    saved: RepairResult | None
     failure: FactoryWagerError | None = None
 
 
-def rooms(names: Sequence[str]) -> list[StoreRecords]:
+def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
     """All of them.
 
     Args:
         names: of the stores that there are.
     """
     found = []
-    for directory in directories():
+    for directory in list_record_directories():
         room, name = directory.rsplit(os.sep, 2)[1:]
-        store = "" if room == OFFLINE else name if name in names else _LATER.sub("", name)
+        store = "" if room == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
         found.append(StoreRecords(f"{room}/{name}", directory, store))
     return found
 
@@ -73,85 +75,91 @@ def rooms(names: Sequence[str]) -> list[StoreRecords]:
 def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
     """Find the records that cannot be read."""
     findings = []
-    for room in rooms(registry.names()):
-        if room.store == TEAM and not os.path.lexists(place.find("")):
-            findings.append(Diagnosis("ok", room.name, "not checked: run this in the project that has the team file"))
+    for records in list_store_records(registry.names()):
+        if records.store == TEAM and not os.path.lexists(place.find("")):
+            findings.append(
+                Diagnosis("ok", records.name, "not checked: run this in the project that has the team file")
+            )
             continue
 
-        def look(vault: VaultStore) -> Flow[list[Diagnosis]]:
-            return contents(vault.access, operations.terms())
+        def examine_vault(vault: VaultStore) -> Flow[list[Diagnosis]]:
+            return examine_contents(vault.access, operations.terms())
 
         try:
-            found = yield from _with_vault(room, operations, settings, registry, look)
+            found = yield from _with_vault(records, operations, settings, registry, examine_vault)
         except FactoryWagerError as error:
             found = [
-                Diagnosis("problem", "", error.message, REPAIR, True)
-                if _is_lost(room, error)
+                Diagnosis("problem", "", error.message, REPAIR_HINT, True)
+                if _is_lost(records, error)
                 else Diagnosis("note", "", f"cannot be checked: {error.message}", error.hint)
             ]
         # the repair names permanent losses, and no user can set them again
-        damage = [each for each in found if each.hint == REPAIR or each.state == "note"]
-        findings += [each._replace(what=room.name) for each in damage] or [
-            Diagnosis("ok", room.name, "integrity check passed")
+        damage = [each for each in found if each.hint == REPAIR_HINT or each.state == "note"]
+        findings += [each._replace(what=records.name) for each in damage] or [
+            Diagnosis("ok", records.name, "integrity check passed")
         ]
     return findings
 
 
 def repair(
     operations: Operations, settings: Settings, registry: Registry = PROVIDERS, *, start_anew: bool = False
-) -> Flow[list[Repaired]]:
+) -> Flow[list[RecordsRepairResult]]:
     """Save what can be read of damaged records; the others are left as they are.
 
     Args:
         start_anew: move those aside that nothing opens.
     """
     done = []
-    for room in rooms(registry.names()):
+    for records in list_store_records(registry.names()):
 
-        def mend(vault: VaultStore) -> Flow[Saved]:
-            return _repaired(vault, operations)
+        def repair_vault(vault: VaultStore) -> Flow[RepairResult]:
+            return _repair_vault(vault, operations)
 
         def give_up(vault: VaultStore) -> Flow[str | None]:
             return vault.admin.start_anew(operations.terms())
 
         try:
-            done.append(Repaired(room, (yield from _with_vault(room, operations, settings, registry, mend))))
+            done.append(
+                RecordsRepairResult(
+                    records, (yield from _with_vault(records, operations, settings, registry, repair_vault))
+                )
+            )
         except FactoryWagerError as error:
-            if _is_lost(room, error):
+            if _is_lost(records, error):
                 if start_anew:
-                    yield from _with_vault(room, operations, settings, registry, give_up)
-                done.append(Repaired(room, None, error))
+                    yield from _with_vault(records, operations, settings, registry, give_up)
+                done.append(RecordsRepairResult(records, None, error))
     return done
 
 
-def _is_lost(room: StoreRecords, error: FactoryWagerError) -> bool:
+def _is_lost(records: StoreRecords, error: FactoryWagerError) -> bool:
     """Whether nothing opens the records any more.  Else their store is out of reach, or is at another place now."""
-    alone = not room.store or is_alone(room.store)
+    alone = not records.store or is_user_store(records.store)
     return isinstance(error, CorruptError) or (alone and isinstance(error, (NotFoundError, AuthenticationError)))
 
 
-def _repaired(vault: VaultStore, operations: Operations) -> Flow[Saved]:
+def _repair_vault(vault: VaultStore, operations: Operations) -> Flow[RepairResult]:
     saved = yield from vault.admin.repair(operations.terms())
     for lost in saved.lost:
         # What a run has kept stays as an entry without a value, so that undoing the run reports the loss.
-        if not (lost.ref.service == SERVICE and is_kept(lost.ref.name)):
+        if not (lost.ref.service == SERVICE and is_saved_value(lost.ref.name)):
             yield from vault.delete(lost.ref, operations.terms())
     return saved
 
 
 def _with_vault(
-    room: StoreRecords,
+    records: StoreRecords,
     operations: Operations,
     settings: Settings,
     registry: Registry,
     act: Callable[[VaultStore], Flow[T]],
 ) -> Flow[T]:
     """Run ``act`` on the vault of some records, and close the store that has its key."""
-    store = opened(registry.provider(room.store), settings) if room.store else open_own()
-    keeper = operations.on(store)
-    vault = vault_of(room.directory, KeyStore(keeper))
+    store = open_provider(registry.provider(records.store), settings) if records.store else open_user_store()
+    key_operations = operations.on(store)
+    vault = open_record_vault(records.directory, KeyStore(key_operations))
     try:
         return (yield from act(vault))
     finally:
         vault.close()
-        keeper.close()
+        key_operations.close()

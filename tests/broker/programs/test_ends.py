@@ -118,7 +118,7 @@ def test_macos_finds_descendants_by_their_environment(monkeypatch: pytest.Monkey
     """`ps` is a mock here: Linux's has other options."""
     listed = b"  301 /bin/zsh TERM=xterm\n 4711 node dev.js HTTPS_PROXY=http://fw:made-up@127.0.0.1:5\n"
     monkeypatch.setattr(descendants, "sys", SimpleNamespace(platform="darwin"))
-    monkeypatch.setattr(processes.Run, "perform", lambda _: processes.Finished(0, listed, ""))
+    monkeypatch.setattr(processes.RunProcess, "perform", lambda _: processes.ProcessResult(0, listed, ""))
     assert descendants.find_descendant(1, "made-up") == 4711
     assert descendants.find_descendant(1, "another") is None
 

@@ -12,21 +12,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, file_to_write, option
+from ...cli.options import DryRunOptions, option, parse_output_path
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
-from ...transports.files.writing import write_over
+from ...transports.files.writing import write_atomically
 from .. import checkpoint_storage, checkpoints, pruning
-from ..switching import seed_of
-from .parts import find
+from ..switching import read_seed
+from .parts import find_log
 
 if TYPE_CHECKING:
     from ...operations import Operations
 
 
-class Options(RehearsedOptions):
-    output: str | None = option("--output", "FILE", "write the checkpoint to FILE", read=file_to_write)
+class Options(DryRunOptions):
+    output: str | None = option("--output", "FILE", "write the checkpoint to FILE", read=parse_output_path)
     git: str | None = option(
         "--git",
         "DIRECTORY",
@@ -47,10 +47,10 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError("--stamp requires --output")
     if options.json:
         raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
-    found = find(session)
+    found = find_log(session)
     try:
-        seed = session.run(seed_of(found.keeper, found.state))
-        tree = pruning.tree_of(found.directory, seed)
+        seed = session.run(read_seed(found.keeper, found.state))
+        tree = pruning.build_tree(found.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
             return Result(note=f"would create a checkpoint of {tree.size:,} records")
         note = session.run(checkpoints.make(found.keeper, found.state.log, tree))
@@ -63,23 +63,23 @@ def run(session: Session, options: Options) -> Result[None]:
     finally:
         found.keeper.close()
     if options.git is not None:
-        commit = session.run(checkpoint_storage.in_git(options.git, note))
+        commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
             f"committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it"
         )
     if options.output is not None:
-        write_over(options.output, note.encode(), 0o644)
+        write_atomically(options.output, note.encode(), 0o644)
         notes.append(f"wrote {options.output}")
     if options.stamp is not None:
-        answer = session.run(checkpoint_storage.stamped(options.stamp, note.encode()))
-        write_over(f"{options.output}.tsr", answer, 0o644)
+        answer = session.run(checkpoint_storage.request_timestamp(options.stamp, note.encode()))
+        write_atomically(f"{options.output}.tsr", answer, 0o644)
         notes.append(f"wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`")
     return Result(text=None if notes else note.rstrip("\n"), note=notes)
 
 
 def _keep_in_openbao(session: Session, keeper: Operations, path: str, note: str) -> None:
-    server = session.another("openbao")
+    server = session.open_store("openbao")
     try:
-        session.run(checkpoint_storage.in_openbao(server, keeper, path, note))
+        session.run(checkpoint_storage.save_to_openbao(server, keeper, path, note))
     finally:
         server.close()

@@ -9,20 +9,20 @@ from __future__ import annotations
 from socket import gethostname
 from typing import Final
 
-from ...cli.options import CommonOptions, argument, file_to_write, option
+from ...cli.options import CommonOptions, argument, option, parse_output_path
 from ...cli.output import write
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...flow import Deadline
 from ...model.stored_format import StoredFormat
-from ...transports.files.reading import FileKind, read_named
-from ...transports.files.writing import write_over
-from ..format.collectors import FORMS
+from ...transports.files.reading import FileKind, read_user_file
+from ...transports.files.writing import write_atomically
+from ..format.collectors import FORMATTERS
 from ..format.event import AuditEvent
-from ..reading import HELPING, LogReader
+from ..reading import METADATA_OPS, LogReader
 from ..writing import STORE
-from .parts import seeded
+from .parts import find_log_and_seed
 
 _CURSOR: Final = FileKind("an export cursor", 1 << 10)
 # ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions refuse it
@@ -30,12 +30,12 @@ _FORMAT: Final = StoredFormat("the cursor", 1)
 
 
 class Options(CommonOptions):
-    form: str = argument("FORMAT", "output format: syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMS))
+    form: str = argument("FORMAT", "output format: syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMATTERS))
     cursor: str | None = option(
         "--cursor",
         "FILE",
         "save the position in FILE, and export only records added since the last run",
-        read=file_to_write,
+        read=parse_output_path,
     )
 
 
@@ -44,7 +44,7 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError(
             "--json cannot be combined with an export format", hint="remove --json, or run `fw audit show --json`"
         )
-    found, seed = seeded(session)
+    found, seed = find_log_and_seed(session)
     log = found.state.log
     start = number = 0 if options.cursor is None else _position(options.cursor, log, options.timeout)
     if start > found.state.step.number:
@@ -53,17 +53,17 @@ def run(session: Session, options: Options) -> Result[None]:
             hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
             store=STORE,
         )
-    form, host = FORMS[options.form], gethostname()
+    form, host = FORMATTERS[options.form], gethostname()
     for entry in LogReader(found.directory, seed).since(start):
         if start and number == start < entry.record.number:
             session.output.warning(
                 f"{entry.record.number - start:,} records were removed before they could be exported"
             )
-        if entry.record.op not in HELPING:
+        if entry.record.op not in METADATA_OPS:
             write(form(AuditEvent(log, entry.record, entry.who), host))
         number = entry.record.number + 1
     if options.cursor is not None and number > start:
-        write_over(options.cursor, f"{log} {number}\n".encode(), 0o600)
+        write_atomically(options.cursor, f"{log} {number}\n".encode(), 0o600)
     return Result()
 
 
@@ -75,12 +75,12 @@ def _position(path: str, log: str, timeout: float) -> int:
         UnavailableError: a later version wrote it.
     """
     try:
-        raw = read_named(path, _CURSOR, Deadline(timeout)).raw
+        raw = read_user_file(path, _CURSOR, Deadline(timeout)).raw
     except NotFoundError:
         return 0
     words = raw.decode(errors="replace").split()
     if len(words) == 3 and words[0] == log:
-        _FORMAT.checked(words.pop())
+        _FORMAT.check_version(words.pop())
     if len(words) != 2 or words[0] != log or not (words[1].isascii() and words[1].isdecimal()):
         raise ArgumentValueError(f"{path}: not a cursor for this audit log", hint="use a new cursor file")
     return int(words[1])

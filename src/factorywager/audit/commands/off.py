@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions
+from ...cli.options import DryRunOptions
 from ...cli.results import Result
 from ...cli.session import Session
 from .on import document
@@ -16,19 +16,19 @@ if TYPE_CHECKING:
     from .documents import AuditState
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from ..switching import directory, turn_off
-    from ..writing import look
+    from ..switching import get_log_directory, turn_off
+    from ..writing import read_log_state
 
-    state = session.run(turn_off(rehearsing=options.dry_run))
+    state = session.run(turn_off(dry_run=options.dry_run))
     if state is None:
-        before = look(directory())
-        return Result(before and (lambda: document(before, directory())), note="audit logging is already off")
+        before = read_log_state(get_log_directory())
+        return Result(before and (lambda: document(before, get_log_directory())), note="audit logging is already off")
     return Result(
-        lambda: document(state, directory()),
-        note=f"{options.done('turned', 'turn')} off audit logging after {state.step.number:,} records",
+        lambda: document(state, get_log_directory()),
+        note=f"{options.tense('turned', 'turn')} off audit logging after {state.step.number:,} records",
     )

@@ -12,33 +12,33 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, flag
-from ...cli.output import shown
+from ...cli.options import DryRunOptions, flag
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
 from ...model.ref import describe_store
-from ..format.state import CLEAR, ON, REQUIRED, SYNCED, LogState
+from ..format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
 
 if TYPE_CHECKING:
     from .documents import AuditState
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     required: bool = flag("--required", help="fail operations that cannot be logged")
     clear_names: bool = flag("--clear-names", help="do not encrypt secret names")
     durable: bool = flag("--durable", help="flush the record of each change to disk before continuing")
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from ..switching import directory, turn_on
+    from ..switching import get_log_directory, turn_on
 
-    chosen = {REQUIRED: options.required, CLEAR: options.clear_names, SYNCED: options.durable}
+    chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
     switches = sum((switch for switch, given in chosen.items() if given), 0)
     state = session.run(turn_on(session.operations, switches))
-    path = directory()
-    done = options.done("turned on", "turn on")
+    path = get_log_directory()
+    done = options.tense("turned on", "turn on")
     note = (
-        f"{done} audit logging in {shown(path)} (its key is in {describe_store(state.store)}); view it with "
+        f"{done} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}); view it with "
         "`fw audit show`"
     )
     return Result(lambda: document(state, path), note=note)
@@ -51,6 +51,6 @@ def document(state: LogState, path: str) -> AuditState:
         "store": state.store,
         "records": state.step.number,
         "required": bool(state.switches & REQUIRED),
-        "clear_names": bool(state.switches & CLEAR),
-        "durable": bool(state.switches & SYNCED),
+        "clear_names": bool(state.switches & CLEAR_NAMES),
+        "durable": bool(state.switches & DURABLE),
     }

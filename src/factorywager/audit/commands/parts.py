@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import NotFoundError
 from ..reading import LogReader
-from ..reading import events as events_of
-from ..switching import directory, seed_of
+from ..reading import iter_events as events_of
+from ..switching import get_log_directory, read_seed
 from ..verifying import describe_witness
-from ..writing import STORE, look
+from ..writing import STORE, read_log_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ..verifying import LogVerdict
 
 
-class AuditLog(NamedTuple):
+class OpenedLog(NamedTuple):
     """The user's audit log: its directory, its state, and the store that has its key.
 
     Attributes:
@@ -33,61 +33,61 @@ class AuditLog(NamedTuple):
     keeper: Operations
 
 
-def find(session: Session) -> AuditLog:
+def find_log(session: Session) -> OpenedLog:
     """The user's log.
 
     Raises:
         NotFoundError: there has never been one.
         StoreError: it cannot be read.
     """
-    path = directory()
-    state = look(path)
+    path = get_log_directory()
+    state = read_log_state(path)
     if state is None:
         raise NotFoundError("no audit log found", hint="run `fw audit on` to start one", store=STORE)
     named = session.options.store
-    return AuditLog(path, state, session.operations if named else session.another(state.store))
+    return OpenedLog(path, state, session.operations if named else session.open_store(state.store))
 
 
-def seeded(session: Session) -> tuple[AuditLog, bytes]:
+def find_log_and_seed(session: Session) -> tuple[OpenedLog, bytes]:
     """The user's log and its first seed; the store is closed again."""
-    found = find(session)
+    found = find_log(session)
     try:
-        return found, session.run(seed_of(found.keeper, found.state))
+        return found, session.run(read_seed(found.keeper, found.state))
     finally:
         found.keeper.close()
 
 
-def events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
+def read_events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
     """The events of the user's log, in order, and whether each record is as it was written."""
-    found, seed = seeded(session)
+    found, seed = find_log_and_seed(session)
     return events_of(found.state.log, LogReader(found.directory, seed).since(0))
 
 
-def latest(session: Session, since: float | None = None) -> Iterator[tuple[AuditEvent, bool]]:
+def read_latest_events(session: Session, since: float | None = None) -> Iterator[tuple[AuditEvent, bool]]:
     """The same events, the latest first; only those from ``since`` on, in seconds since 1970."""
-    found, seed = seeded(session)
+    found, seed = find_log_and_seed(session)
     return events_of(found.state.log, LogReader(found.directory, seed).latest(since or 0))
 
 
-def follow(session: Session, pause: Callable[[], object]) -> Iterator[tuple[AuditEvent, bool]]:
+def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tuple[AuditEvent, bool]]:
     """The events from now on, without end.
 
     Args:
         pause: waits between two looks, which cost 10 µs if nothing is new.
     """
-    found, seed = seeded(session)
+    found, seed = find_log_and_seed(session)
     reader = LogReader(found.directory, seed)
-    number = (look(found.directory) or found.state).step.number  # reading the key has left a record
+    number = (read_log_state(found.directory) or found.state).step.number  # reading the key has left a record
     while True:
-        state = look(found.directory)
+        state = read_log_state(found.directory)
         if state is not None and state.step.number > number:
-            new = reader.new(number)
+            new = reader.read_tail(number)
             yield from events_of(found.state.log, new)
             number = max([number, *(entry.record.number + 1 for entry in new)])
         pause()
 
 
-def sentences(verdict: LogVerdict) -> list[str]:
+def describe_verdict(verdict: LogVerdict) -> list[str]:
     """A verdict in words: the faults, how far the log is complete, and what could not be asked."""
     lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
     best = verdict.complete

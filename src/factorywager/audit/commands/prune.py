@@ -8,32 +8,32 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument
+from ...cli.options import DryRunOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import before_now
+from ...cli.spans import parse_past_time
 from .. import pruning
-from .parts import seeded
+from .parts import find_log_and_seed
 
 if TYPE_CHECKING:
     from .documents import AuditPruned
 
 
-class Options(RehearsedOptions):
-    when: float = argument("WHEN", "a duration or date: 90d, 52w or 2027-01-31", read=before_now)
+class Options(DryRunOptions):
+    when: float = argument("WHEN", "a duration or date: 90d, 52w or 2027-01-31", read=parse_past_time)
 
 
 def run(session: Session, options: Options) -> Result[AuditPruned]:
-    found, seed = seeded(session)
-    old = pruning.find(found.directory, seed, options.when)
+    found, seed = find_log_and_seed(session)
+    old = pruning.find_prunable(found.directory, seed, options.when)
     if old.segments and not options.dry_run:
         session.run(pruning.prune(found.directory, old))
     files = [segment.name for segment in old.segments]
-    packed = [name for name in pruning.pack(found.directory, rehearsing=options.dry_run) if name not in files]
+    packed = [name for name in pruning.compress_segments(found.directory, dry_run=options.dry_run) if name not in files]
     what = ", ".join(files) or "nothing: no log file is that old"
-    notes = [f"{options.done('removed', 'remove')} {what}"]
+    notes = [f"{options.tense('removed', 'remove')} {what}"]
     if packed:
-        notes.append(f"{options.done('compressed', 'compress')} {', '.join(packed)}")
+        notes.append(f"{options.tense('compressed', 'compress')} {', '.join(packed)}")
     return Result(
         lambda: {
             "removed": files,

@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...cli.options import CommonOptions, option
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import before_now
+from ...cli.spans import parse_past_time
 from ...model.operation import Verb
 from ..format.event import AuditEvent
 from ..verifying import verify
-from .parts import find, latest, sentences
+from .parts import describe_verdict, find_log, read_latest_events
 
 if TYPE_CHECKING:
     from .documents import AuditReport
 
 _WRITING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
 _READING: Final = frozenset({*(verb.name for verb in Verb.ALL if verb.reads), "cached", "use"})
-_OF_THE_STORE: Final = frozenset({"init", "unlock", "lock", "rekey"})
-_OF_THE_LOG: Final = frozenset({"on", "off", "gap", "lost", "torn", "pruned", "replaced", "accepted"})
+_STORE_OPERATIONS: Final = frozenset({"init", "unlock", "lock", "rekey"})
+_LOG_OPERATIONS: Final = frozenset({"on", "off", "gap", "lost", "torn", "pruned", "replaced", "accepted"})
 
 
 class Clause(NamedTuple):
@@ -49,25 +49,27 @@ CLAUSES: Final = (
     Clause("PCI DSS 10.2.1.3", "access to the audit log", lambda e: e.service.endswith(".audit")),
     Clause("PCI DSS 10.2.1.4; SOC 2 CC7.2", "denied and failed access", lambda e: e.failed),
     Clause("PCI DSS 10.2.1.5; ISO A.5.17; NIST IA-5", "changes to credentials", lambda e: e.record.op in _WRITING),
-    Clause("PCI DSS 10.2.1.6; NIST AU-5", "audit log starts, stops and gaps", lambda e: e.record.op in _OF_THE_LOG),
-    Clause("PCI DSS 10.2.1.7", "stores created, unlocked, locked or rekeyed", lambda e: e.record.op in _OF_THE_STORE),
+    Clause("PCI DSS 10.2.1.6; NIST AU-5", "audit log starts, stops and gaps", lambda e: e.record.op in _LOG_OPERATIONS),
+    Clause(
+        "PCI DSS 10.2.1.7", "stores created, unlocked, locked or rekeyed", lambda e: e.record.op in _STORE_OPERATIONS
+    ),
 )
 
 
 class Options(CommonOptions):
     since: float | None = option(
-        "--since", "WHEN", "count only records newer than this date or duration", read=before_now
+        "--since", "WHEN", "count only records newer than this date or duration", read=parse_past_time
     )
 
 
 def run(session: Session, options: Options) -> Result[AuditReport]:
-    found = counts(event for event, trusted in latest(session, options.since) if trusted)
-    log = find(session)
+    found = count_by_clause(event for event, trusted in read_latest_events(session, options.since) if trusted)
+    log = find_log(session)
     try:
         verdict = session.run(verify(log.keeper, log.directory, log.state))
     finally:
         log.keeper.close()
-    lines = sentences(verdict)
+    lines = describe_verdict(verdict)
     rows = [(clause.names, clause.wants, f"{count:,}") for clause, count in zip(CLAUSES, found, strict=True)]
     return Result(
         lambda: {
@@ -82,7 +84,7 @@ def run(session: Session, options: Options) -> Result[AuditReport]:
     )
 
 
-def counts(events: Iterable[AuditEvent]) -> list[int]:
+def count_by_clause(events: Iterable[AuditEvent]) -> list[int]:
     """The number of records for each of `CLAUSES`."""
     found = [0] * len(CLAUSES)
     for event in events:

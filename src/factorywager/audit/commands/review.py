@@ -11,12 +11,12 @@ from time import time
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions, option
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import before_now, iso, local
-from ..reviewing import Novelty, review
-from .parts import events
+from ...cli.spans import format_iso, format_local, parse_past_time
+from ..reviewing import Novelty, find_unusual_events
+from .parts import read_events
 
 if TYPE_CHECKING:
     from .documents import AuditRemark
@@ -33,7 +33,7 @@ _LABELS: Final = {
 
 class Options(CommonOptions):
     since: float | None = option(
-        "--since", "WHEN", "review records newer than this date or duration (default: 7d)", read=before_now
+        "--since", "WHEN", "review records newer than this date or duration (default: 7d)", read=parse_past_time
     )
 
 
@@ -41,22 +41,29 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
     since = time() - _WEEK if options.since is None else options.since
     found = [
         (remark.why.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
-        for remark in review(events(session), since)
+        for remark in find_unusual_events(read_events(session), since)
     ]
     rows = [
-        (_LABELS.get(why, why), local(moment), event.record.op, shown(event.entries), event.end, shown(event.program))
+        (
+            _LABELS.get(why, why),
+            format_local(moment),
+            event.record.op,
+            escape_text(event.entries),
+            event.outcome,
+            escape_text(event.program),
+        )
         for why, moment, event in found
     ]
     return Result(
         lambda: [
             {
                 "why": why,
-                "time": iso(moment),
+                "time": format_iso(moment),
                 "number": event.record.number,
                 "operation": event.record.op,
                 "service": event.service,
                 "names": event.names,
-                "end": event.end,
+                "end": event.outcome,
                 "program": event.program,
             }
             for why, moment, event in found

@@ -17,14 +17,14 @@ from time import sleep
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from ...cli.options import CommonOptions, flag, option, optional
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import before_now, iso, local
+from ...cli.spans import format_iso, format_local, parse_past_time
 from ...errors import ArgumentValueError
 from ...model.operation import Verb
 from ...project.naming import match_name
-from .parts import follow, latest
+from .parts import follow_events, read_latest_events
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 _CHANGING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
 _PAUSE: Final = 0.2  # seconds between two looks for new records
-_OF_THE_RECORD: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one that describes a process
+_RECORD_FIELDS: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one that describes a process
 
 
 def _number(text: str) -> int:
@@ -48,10 +48,13 @@ class Options(CommonOptions):
 
     pattern: str | None = optional("PATTERN", "show only secrets with this name or variable; * and ? are wildcards")
     since: float | None = option(
-        "--since", "WHEN", "show only records newer than this date or duration: 2h, 90d or 2027-01-31", read=before_now
+        "--since",
+        "WHEN",
+        "show only records newer than this date or duration: 2h, 90d or 2027-01-31",
+        read=parse_past_time,
     )
     until: float | None = option(
-        "--until", "WHEN", "show only records older than this date or duration", read=before_now
+        "--until", "WHEN", "show only records older than this date or duration", read=parse_past_time
     )
     program: str | None = option("--program", "NAME", "show only operations by this program and its child processes")
     changes: bool = flag("--changes", help="show only operations that change secrets")
@@ -65,7 +68,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
     if options.follow:
         _follow(session, options)
-    found = list(islice(_wanted(session, options), options.limit))[::-1]
+    found = list(islice(_select_events(session, options), options.limit))[::-1]
     if not found:
         return Result(list, note="no matching records in the audit log")
     heads = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
@@ -76,10 +79,10 @@ def _follow(session: Session, options: Options) -> NoReturn:
     """Print each new record that the options ask for, until the user or the reader of stdout ends it."""
     from json import dumps
 
-    for event, trusted in follow(session, partial(sleep, _PAUSE)):
+    for event, trusted in follow_events(session, partial(sleep, _PAUSE)):
         if _matches(session, event, options):
             row = dumps(_document(event, trusted)) if options.json else "  ".join(filter(None, _row(event, trusted)))
-            session.output.line(shown(row))
+            session.output.line(escape_text(row))
     raise AssertionError("a log has no end")
 
 
@@ -87,17 +90,17 @@ def _row(event: AuditEvent, trusted: bool) -> tuple[str, ...]:
     program = f"{event.program} {event.purpose}".rstrip()
     return (
         "" if trusted else "!",
-        local(_moment(event), seconds=True),
+        format_local(_moment(event), seconds=True),
         event.record.op,
         event.entries,
-        event.end,
+        event.outcome,
         f"{program} ({event.reason})" if event.reason else program,
     )
 
 
-def _wanted(session: Session, options: Options) -> Iterator[tuple[AuditEvent, bool]]:
+def _select_events(session: Session, options: Options) -> Iterator[tuple[AuditEvent, bool]]:
     """The records that the options ask for, the last one first."""
-    for event, trusted in latest(session, options.since):
+    for event, trusted in read_latest_events(session, options.since):
         if (options.until is None or event.record.time < options.until * 1e6) and _matches(session, event, options):
             yield event, trusted
 
@@ -129,17 +132,17 @@ def _document(event: AuditEvent, trusted: bool) -> AuditRecord:
     members = event.record.members
     return {
         "number": event.record.number,
-        "time": iso(_moment(event)),
+        "time": format_iso(_moment(event)),
         "operation": event.record.op,
         "store": members.get("store"),
         "service": event.service or None,
         "names": event.names,
-        "end": event.end or None,
+        "end": event.outcome or None,
         "microseconds": members.get("us"),
         "reads": members.get("reads"),
         "command": members.get("by"),
         "purpose": event.purpose or None,
         "reason": event.reason or None,
-        "process": {name: value for name, value in event.who.items() if name not in _OF_THE_RECORD},
+        "process": {name: value for name, value in event.who.items() if name not in _RECORD_FIELDS},
         "trusted": trusted,
     }

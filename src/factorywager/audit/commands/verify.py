@@ -18,14 +18,14 @@ from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreErro
 from ...ledger import signing
 from ...model.ref import AUDIT, describe_store
 from .. import checkpoint_storage, checkpoints, pruning
-from ..switching import seed_of
+from ..switching import read_seed
 from ..verifying import accept, verify
-from .parts import AuditLog, find, sentences
+from .parts import OpenedLog, describe_verdict, find_log
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..format.note import Signed
+    from ..format.note import SignedCheckpoint
     from ..verifying import LogVerdict
     from .documents import AuditVerdict
 
@@ -44,9 +44,9 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     if options.key is not None and options.checkpoint is None:
         raise ArgumentValueError("--key requires --checkpoint")
     try:
-        found = find(session)
+        found = find_log(session)
     except NotFoundError:
-        _check_never_begun(session)
+        _check_log_never_existed(session)
         raise
     try:
         check = accept if options.accept else verify
@@ -54,7 +54,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
         compared = []
         if options.checkpoint is not None:
             compared = _compare(session, found, [session.run(checkpoints.read(options.checkpoint))], "", options.key)
-        kept = _of_openbao(session, found, verdict)
+        kept = _read_openbao_checkpoints(session, found, verdict)
         if kept:
             compared += _compare(session, found, kept, " in OpenBao")
     finally:
@@ -67,13 +67,13 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
             "acknowledge this",
             store="audit log",
         )
-    lines = [*sentences(verdict), *compared]
+    lines = [*describe_verdict(verdict), *compared]
     if not verdict.faults:
         lines.insert(0, f"No {'new ' * bool(verdict.accepted)}signs of tampering found.")
     return Result(lambda: _document(verdict), text="\n".join(lines), failure=failure)
 
 
-def _check_never_begun(session: Session) -> None:
+def _check_log_never_existed(session: Session) -> None:
     """
     Raises:
         CorruptError: the store has the key of a log that is not there.
@@ -86,25 +86,25 @@ def _check_never_begun(session: Session) -> None:
         )
 
 
-def _of_openbao(session: Session, found: AuditLog, verdict: LogVerdict) -> list[Signed]:
+def _read_openbao_checkpoints(session: Session, found: OpenedLog, verdict: LogVerdict) -> list[SignedCheckpoint]:
     """This log's checkpoints in OpenBao; if it does not return them, the verdict contains the reason."""
-    path = session.run(checkpoint_storage.path_in_openbao(found.keeper, found.state.log))
+    path = session.run(checkpoint_storage.find_openbao_path(found.keeper, found.state.log))
     if path is None:
         return []
     try:
-        server = session.another("openbao")
+        server = session.open_store("openbao")
         try:
-            notes = session.run(checkpoint_storage.of_openbao(server, path))
+            notes = session.run(checkpoint_storage.read_from_openbao(server, path))
         finally:
             server.close()
     except (StoreError, ArgumentValueError) as error:
         verdict.unasked["OpenBao"] = error.message
         return []
-    return [checkpoints.understood(note, f"{path} in OpenBao") for note in notes]
+    return [checkpoints.parse_checkpoint(note, f"{path} in OpenBao") for note in notes]
 
 
 def _compare(
-    session: Session, found: AuditLog, kept: Sequence[Signed], where: str, key_file: str | None = None
+    session: Session, found: OpenedLog, kept: Sequence[SignedCheckpoint], where: str, key_file: str | None = None
 ) -> list[str]:
     """
     Raises:
@@ -112,7 +112,7 @@ def _compare(
         AuthenticationError: a checkpoint's signature is wrong.
     """
     if key_file is not None:
-        key = session.run(signing.read_public(key_file))
+        key = session.run(signing.read_public_key(key_file))
     else:
         signer = session.run(signing.find(found.keeper))
         if signer is None:
@@ -120,7 +120,7 @@ def _compare(
         key = signer.public
         signer.wipe()
     sizes = [signed.checkpoint.size for signed in kept]
-    trees = pruning.trees_of(found.directory, session.run(seed_of(found.keeper, found.state)), sizes)
+    trees = pruning.build_trees(found.directory, session.run(read_seed(found.keeper, found.state)), sizes)
     for signed, tree in zip(kept, trees, strict=True):
         checkpoints.compare(signed, key, found.state.log, tree)
     return [f"all {max(sizes):,} records covered by the checkpoint{where} are intact"]

@@ -13,16 +13,26 @@ from hashlib import blake2b
 from typing import Any, Final
 
 from ...model.named_tuple import NamedTuple
-from .ratchet import KEY_BYTES, RatchetStep, at, stride
-from .record import AFTER_CODE, BEFORE_CODE, CODE, CODE_BYTES, DIGEST_BYTES, Record, number_of, read, whole
+from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_stride
+from .record import (
+    AFTER_CODE,
+    BEFORE_CODE,
+    CODE,
+    CODE_BYTES,
+    DIGEST_BYTES,
+    LogRecord,
+    decode_record,
+    peek_number,
+    verify_lines,
+)
 
 # Records about the log itself, which a reader must be told of although their codes are right.
 _NOTABLE: Final = re.compile(rb',"op":"(?:lost|torn|gap|off|pruned|replaced|accepted)"')
 
-_PIECE: Final = 1 << 15  # bytes that are taken apart at once: they stay in the processor's cache
+_CHUNK_SIZE: Final = 1 << 15  # bytes that are taken apart at once: they stay in the processor's cache
 
 
-class RecordPlace(NamedTuple):
+class RecordPosition(NamedTuple):
     """A place between two records.
 
     Attributes:
@@ -84,44 +94,44 @@ class CheckedSegment(NamedTuple):
         notable: those that are about the log itself, by line, from 1.
     """
 
-    place: RecordPlace
+    place: RecordPosition
     whole: Sequence[bytes]
     damages: list[Damage]
-    notable: dict[int, Record]
+    notable: dict[int, LogRecord]
 
 
-def check(data: bytes, place: RecordPlace, limit: int) -> CheckedSegment:
+def check_segment(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
     """Check a segment.
 
     Args:
         place: where the segment before it ends.
         limit: no record has this number yet, nor a higher one, whatever a line claims.
     """
-    end = unbroken(data, place)
+    end = verify_intact(data, place)
     if end is not None:
         records = SegmentLines(lambda: data, end.step.number - place.step.number)
-        return CheckedSegment(end, records, [], _notable(data, records))
+        return CheckedSegment(end, records, [], _find_notable(data, records))
     return _check_each(data, place, limit)
 
 
-def unbroken(data: bytes, place: RecordPlace) -> RecordPlace | None:
+def verify_intact(data: bytes, place: RecordPosition) -> RecordPosition | None:
     """The fast path: return the end position of a fully intact segment, or ``None`` for any other.
 
     A code covers the bytes between the previous code and itself, which lie in one piece, so nothing is put together
-    here.  That takes half the time of `whole`, but does not show where a fault is.
+    here.  That takes half the time of `verify_lines`, but does not show where a fault is.
     """
     (number, seed, rest), before = place
-    keys = _each(rest)
+    keys = _split_keys(rest)
     at = 0
     while at < len(data):
-        end = data.find(b"\n", at + _PIECE) + 1 or len(data)
+        end = data.find(b"\n", at + _CHUNK_SIZE) + 1 or len(data)
         *parts, last = data[at:end].split(BEFORE_CODE)
         if not parts:
             return None
         parts[0] = before + AFTER_CODE + b"\n" + parts[0]
         while len(keys) <= len(parts):
-            seed, more = stride(seed)
-            keys += _each(more)
+            seed, more = derive_stride(seed)
+            keys += _split_keys(more)
         codes = b"".join(
             [blake2b(part, key=key, digest_size=DIGEST_BYTES).digest() for part, key in zip(parts, keys, strict=False)]
         )
@@ -133,14 +143,14 @@ def unbroken(data: bytes, place: RecordPlace) -> RecordPlace | None:
         del keys[: len(parts)]
         number += len(parts)
         at = end
-    return RecordPlace(RatchetStep(number, seed, b"".join(keys)), before)
+    return RecordPosition(RatchetStep(number, seed, b"".join(keys)), before)
 
 
-def _each(keys: bytes) -> list[bytes]:
+def _split_keys(keys: bytes) -> list[bytes]:
     return [keys[at : at + KEY_BYTES] for at in range(0, len(keys), KEY_BYTES)]
 
 
-def _check_each(data: bytes, place: RecordPlace, limit: int) -> CheckedSegment:
+def _check_each(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
     """Check a segment line by line."""
     *lines, rest = data.split(b"\n")
     if rest:  # no line break ends it
@@ -149,35 +159,35 @@ def _check_each(data: bytes, place: RecordPlace, limit: int) -> CheckedSegment:
     records: list[bytes] = []
     line = 0
     while True:
-        end, step, before = whole(lines, line, *place)
-        place = RecordPlace(step, before)
+        end, step, before = verify_lines(lines, line, *place)
+        place = RecordPosition(step, before)
         records += lines[line:end]
         if end == len(lines):
-            return CheckedSegment(place, records, damages, _notable(data, lines))
+            return CheckedSegment(place, records, damages, _find_notable(data, lines))
         expected = place.step.number
-        line, place = _next_whole(lines, end, place, limit)
+        line, place = _find_next_valid(lines, end, place, limit)
         damages.append(Damage(end + 1, line - end, expected, place.step.number - expected))
 
 
-def _next_whole(lines: list[bytes], start: int, place: RecordPlace, limit: int) -> tuple[int, RecordPlace]:
+def _find_next_valid(lines: list[bytes], start: int, place: RecordPosition, limit: int) -> tuple[int, RecordPosition]:
     """The next line that is a record, and the place before it; the end of the lines if there is none."""
     for index in range(start, len(lines)):
-        number = number_of(lines[index])
+        number = peek_number(lines[index])
         if number is None or not place.step.number <= number < limit:
             continue
-        step = at(place.step, number)
+        step = advance_to(place.step, number)
         befores = {lines[index - 1][CODE]} if index else set()
-        record = read(lines[index], None) if b',"after":"' in lines[index] else None
+        record = decode_record(lines[index], None) if b',"after":"' in lines[index] else None
         if record is not None:  # it contains the code before it, whose record may be missing
             befores.add(str(record.members.get("after")).encode())
         for before in befores:
-            if whole(lines[index : index + 1], 0, step, before)[0]:
-                return index, RecordPlace(step, before)
+            if verify_lines(lines[index : index + 1], 0, step, before)[0]:
+                return index, RecordPosition(step, before)
     return len(lines), place
 
 
-def _notable(data: bytes, lines: Sequence[bytes]) -> dict[int, Record]:
+def _find_notable(data: bytes, lines: Sequence[bytes]) -> dict[int, LogRecord]:
     if not _NOTABLE.search(data):
         return {}
     marked = {number: line for number, line in enumerate(lines, 1) if _NOTABLE.search(line)}
-    return {number: record for number, line in marked.items() if (record := read(line, None)) is not None}
+    return {number: record for number, line in marked.items() if (record := decode_record(line, None)) is not None}

@@ -15,19 +15,19 @@ from typing import Any, Final, TypeAlias
 from ...model.operation import Verb
 from .event import AuditEvent
 
-Form: TypeAlias = Callable[[AuditEvent, str], bytes]
+EventFormatter: TypeAlias = Callable[[AuditEvent, str], bytes]
 """Called with an event and this machine's name."""
 
-_LONGEST: Final = 2_048  # octets of a message that receivers of syslog should take (RFC 5424, 6.1)
-_SERVICE: Final = 400  # of these, for the service in its structured data
-_CEF: Final = 4_000  # of a custom string (ArcSight, "CEF Implementation Standard")
+_MAX_MESSAGE: Final = 2_048  # octets of a message that receivers of syslog should take (RFC 5424, 6.1)
+_MAX_SERVICE: Final = 400  # of these, for the service in its structured data
+_MAX_CEF_STRING: Final = 4_000  # of a custom string (ArcSight, "CEF Implementation Standard")
 
 _CREATING: Final = frozenset({"create_many", "get_or_create", "init"})
 _DELETING: Final = frozenset({"delete", "delete_many", "delete_foreign"})
 _WRITING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
 
 
-def _act(event: AuditEvent) -> str:
+def _classify_event(event: AuditEvent) -> str:
     """``creation``, ``deletion``, ``change`` or ``access``, as the Elastic Common Schema calls them."""
     op = event.record.op
     if op in _CREATING:
@@ -37,20 +37,20 @@ def _act(event: AuditEvent) -> str:
     return "change" if op in _WRITING else "access"
 
 
-def _moment(event: AuditEvent) -> str:
+def _format_time(event: AuditEvent) -> str:
     moment = datetime.fromtimestamp(event.record.time // 1_000_000, UTC).replace(tzinfo=None)
     return f"{moment.isoformat()}.{event.record.time % 1_000_000:06d}Z"
 
 
-def _sentence(event: AuditEvent, size: int = _LONGEST) -> str:
+def _describe_event(event: AuditEvent, size: int = _MAX_MESSAGE) -> str:
     """The event as a sentence of at most ``size`` bytes; only the names of service and entries are shortened."""
     what = "/".join(part for part in (event.service, ", ".join(event.names)) if part)
-    others = (event.record.op, event.end, f"({event.program})")
-    what = _shortened(what, size - sum(len(part.encode()) + 1 for part in others))
+    others = (event.record.op, event.outcome, f"({event.program})")
+    what = _truncate(what, size - sum(len(part.encode()) + 1 for part in others))
     return " ".join(part for part in (event.record.op, what, *others[1:]) if part)
 
 
-def _shortened(text: str, size: int) -> str:
+def _truncate(text: str, size: int) -> str:
     """The beginning of a text, in at most so many bytes of UTF-8."""
     raw = text.encode()
     return text if len(raw) <= size else raw[: max(0, size - len("…".encode()))].decode(errors="ignore") + "…"
@@ -66,19 +66,19 @@ def syslog(event: AuditEvent, host: str) -> bytes:
     fields = {
         "log": event.log,
         "seq": event.record.number,
-        "end": event.end,
-        "service": _shortened(event.service, _SERVICE),
+        "end": event.outcome,
+        "service": _truncate(event.service, _MAX_SERVICE),
     }
-    data = "".join(f' {name}="{_escaped(str(value))}"' for name, value in fields.items() if value != "")
+    data = "".join(f' {name}="{_escape_syslog(str(value))}"' for name, value in fields.items() if value != "")
     # facility 13 is "log audit"; 32473 is the enterprise number that RFC 5612 reserves for what has none of its own
     name = "".join(c if "!" <= c <= "~" else "?" for c in host)[:255] or "-"  # PRINTUSASCII (6.2.4)
-    head = f"<{13 * 8 + severity}>1 {_moment(event)} {name} factorywager {event.who.get('pid', '-')}"
+    head = f"<{13 * 8 + severity}>1 {_format_time(event)} {name} factorywager {event.who.get('pid', '-')}"
     head = f"{head} {event.record.op} [audit@32473{data}] \ufeff"
-    text = " ".join(_sentence(event, _LONGEST - len(head.encode())).split())
+    text = " ".join(_describe_event(event, _MAX_MESSAGE - len(head.encode())).split())
     return f"{head}{text}\n".encode()
 
 
-def _escaped(text: str) -> str:
+def _escape_syslog(text: str) -> str:
     """A value of RFC 5424's structured data (6.3.3)."""
     return "".join(f"\\{c}" if c in '"\\]' else c for c in text if c.isprintable())
 
@@ -89,7 +89,7 @@ def cef(event: AuditEvent, host: str) -> bytes:
     fields = {
         "rt": event.record.time // 1000,
         "externalId": f"{event.log}-{event.record.number}",
-        "outcome": event.end,
+        "outcome": event.outcome,
         "dhost": host,
         "suid": event.who.get("uid", ""),
         "sproc": event.program,
@@ -97,16 +97,16 @@ def cef(event: AuditEvent, host: str) -> bytes:
         "cs1Label": "service",
         "cs1": event.service,
         "cs2Label": "entries",
-        "cs2": _shortened(", ".join(event.names), _CEF),
+        "cs2": _truncate(", ".join(event.names), _MAX_CEF_STRING),
     }
-    given = {name: _escaped_cef(str(value)) for name, value in fields.items() if value != ""}
+    given = {name: _escape_cef(str(value)) for name, value in fields.items() if value != ""}
     extension = " ".join(f"{name}={value}" for name, value in given.items())
     return (
         f"CEF:0|FactoryWager|factorywager|1|{op}|{op} of a credential|{5 if event.failed else 2}|{extension}\n".encode()
     )
 
 
-def _escaped_cef(text: str) -> str:
+def _escape_cef(text: str) -> str:
     return text.replace("\\", "\\\\").replace("=", "\\=").replace("\r", "\\r").replace("\n", "\\n")
 
 
@@ -114,7 +114,7 @@ def journal(event: AuditEvent, host: str) -> bytes:
     """systemd's Journal Export Format, for systemd-journal-remote."""
     fields = {
         "__REALTIME_TIMESTAMP": event.record.time,
-        "MESSAGE": _sentence(event),
+        "MESSAGE": _describe_event(event),
         "PRIORITY": 4 if event.failed else 6,
         "SYSLOG_IDENTIFIER": "factorywager",
         "_HOSTNAME": host,
@@ -123,7 +123,7 @@ def journal(event: AuditEvent, host: str) -> bytes:
         "FW_LOG": event.log,
         "FW_RECORD": event.record.number,
         "FW_OPERATION": event.record.op,
-        "FW_END": event.end,
+        "FW_END": event.outcome,
         "FW_SERVICE": event.service,
         "FW_ENTRIES": "\n".join(event.names),
     }
@@ -142,12 +142,12 @@ def ecs(event: AuditEvent, host: str) -> bytes:
 
     The category `iam` does not allow the type `access`, so a read is a `file` event, as Elastic has it for 1Password.
     """
-    who, act = event.who, _act(event)
+    who, act = event.who, _classify_event(event)
     return _line(
         {
-            "@timestamp": _moment(event),
+            "@timestamp": _format_time(event),
             "ecs": {"version": "8.11.0"},
-            "message": _sentence(event),
+            "message": _describe_event(event),
             "event": {
                 "kind": "event",
                 "category": ["file" if act == "access" else "iam"],
@@ -162,14 +162,14 @@ def ecs(event: AuditEvent, host: str) -> bytes:
             "host": {"hostname": host},
             "process": {"pid": who.get("pid"), "name": event.program, "executable": who.get("python")},
             "user": {"id": str(who.get("uid", ""))},
-            "factorywager": {"service": event.service, "entries": event.names, "end": event.end},
+            "factorywager": {"service": event.service, "entries": event.names, "end": event.outcome},
         }
     )
 
 
 def ocsf(event: AuditEvent, host: str) -> bytes:
     """The Open Cybersecurity Schema Framework 1.3: Entity Management (3004), one document a line."""
-    activity = {"creation": 1, "access": 2, "change": 3, "deletion": 4}[_act(event)]
+    activity = {"creation": 1, "access": 2, "change": 3, "deletion": 4}[_classify_event(event)]
     return _line(
         {
             "class_uid": 3004,
@@ -179,8 +179,8 @@ def ocsf(event: AuditEvent, host: str) -> bytes:
             "time": event.record.time // 1000,
             "severity_id": 3 if event.failed else 1,
             "status_id": 2 if event.failed else 1,
-            "status_detail": event.end,
-            "message": _sentence(event),
+            "status_detail": event.outcome,
+            "message": _describe_event(event),
             "metadata": {
                 "version": "1.3.0",
                 "profiles": ["host"],  # which has `device`
@@ -213,7 +213,7 @@ def otlp(event: AuditEvent, host: str) -> bytes:
         "user.id": str(event.who.get("uid", "")),
         "factorywager.service": event.service,
         "factorywager.entries": ", ".join(event.names),
-        "error.type": event.end if event.failed else None,
+        "error.type": event.outcome if event.failed else None,
     }
     nanoseconds = str(event.record.time * 1000)
     record = {
@@ -222,7 +222,7 @@ def otlp(event: AuditEvent, host: str) -> bytes:
         "severityNumber": 13 if event.failed else 9,
         "severityText": "WARN" if event.failed else "INFO",
         "eventName": f"factorywager.{event.record.op}",
-        "body": {"stringValue": _sentence(event)},
+        "body": {"stringValue": _describe_event(event)},
         "attributes": _attributes(attributes),
     }
     resource = {"attributes": _attributes({"service.name": "factorywager", "host.name": host})}
@@ -238,6 +238,6 @@ def _attributes(values: Mapping[str, Any]) -> list[dict[str, Any]]:
     ]
 
 
-FORMS: Final[Mapping[str, Form]] = MappingProxyType(
+FORMATTERS: Final[Mapping[str, EventFormatter]] = MappingProxyType(
     {"syslog": syslog, "cef": cef, "journal": journal, "ecs": ecs, "ocsf": ocsf, "otlp": otlp}
 )

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from ...model import Ref
-from .record import Record
+from .record import LogRecord
 
-_SHOWN: Final = 3  # names of one event
-_FINE: Final = frozenset({"ok", "missing", "begun", "cached"})
+_MAX_SHOWN: Final = 3  # names of one event
+_SUCCESS_OUTCOMES: Final = frozenset({"ok", "missing", "begun", "cached"})
 
 
 class AuditEvent(NamedTuple):
@@ -21,49 +21,49 @@ class AuditEvent(NamedTuple):
     """
 
     log: str
-    record: Record
+    record: LogRecord
     who: Mapping[str, Any]
 
     @property
-    def end(self) -> str:
+    def outcome(self) -> str:
         """The outcome; empty for operations on the log itself."""
         return str(self.record.members.get("end", ""))
 
     @property
     def failed(self) -> bool:
-        return bool(self.end) and self.end not in _FINE
+        return bool(self.outcome) and self.outcome not in _SUCCESS_OUTCOMES
 
     @property
     def service(self) -> str:
         """The service of the entries; empty if they are of several."""
-        reads = {service for service, _, _ in self._of.get("reads", ())}
-        return str(self._of.get("service") or (reads.pop() if len(reads) == 1 else ""))
+        reads = {service for service, _, _ in self._subject.get("reads", ())}
+        return str(self._subject.get("service") or (reads.pop() if len(reads) == 1 else ""))
 
     @property
     def names(self) -> list[str]:
         """The entries."""
-        return [*self._of.get("names", ()), *(name for _, name, _ in self._of.get("reads", ()))]
+        return [*self._subject.get("names", ()), *(name for _, name, _ in self._subject.get("reads", ()))]
 
     @property
     def refs(self) -> list[Ref]:
         """The entries, each with its service: reads that the cache has answered may be of several."""
-        reads = [Ref(service, name) for service, name, _ in self._of.get("reads", ())]
-        return [*(Ref(self.service, name) for name in self._of.get("names", ())), *reads]
+        reads = [Ref(service, name) for service, name, _ in self._subject.get("reads", ())]
+        return [*(Ref(self.service, name) for name in self._subject.get("names", ())), *reads]
 
     @property
     def entries(self) -> str:
         """The service and the entries, as people read them; of many, the first."""
         names = self.names
-        more = f" and {len(names) - _SHOWN:,} more" if len(names) > _SHOWN else ""
-        return "/".join(part for part in (self.service, ", ".join(names[:_SHOWN]) + more) if part)
+        more = f" and {len(names) - _MAX_SHOWN:,} more" if len(names) > _MAX_SHOWN else ""
+        return "/".join(part for part in (self.service, ", ".join(names[:_MAX_SHOWN]) + more) if part)
 
     @property
     def purpose(self) -> str:
-        return str(self._of.get("for", ""))
+        return str(self._subject.get("for", ""))
 
     @property
     def reason(self) -> str:
-        return str(self._of.get("reason", ""))
+        return str(self._subject.get("reason", ""))
 
     @property
     def program(self) -> str:
@@ -77,5 +77,5 @@ class AuditEvent(NamedTuple):
         return float(self.record.members.get("us", 0)) / 1e6
 
     @property
-    def _of(self) -> Mapping[str, Any]:
+    def _subject(self) -> Mapping[str, Any]:
         return self.record.members.get("of") or {}

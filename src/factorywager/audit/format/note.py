@@ -43,7 +43,7 @@ class Checkpoint(NamedTuple):
         return f"{self.origin}\n{self.size}\n{_base64(self.root)}\n"
 
 
-class Signed(NamedTuple):
+class SignedCheckpoint(NamedTuple):
     """A checkpoint with its signature.
 
     Attributes:
@@ -56,7 +56,7 @@ class Signed(NamedTuple):
     signature: bytes
 
 
-def signed(text: str, name: str, public_key: bytes, signature: bytes) -> str:
+def format_signed_note(text: str, name: str, public_key: bytes, signature: bytes) -> str:
     """A note with the signature of its text."""
     return f"{text}\n{_DASH}{name} {_base64(key_id(name, public_key) + signature)}\n"
 
@@ -66,8 +66,9 @@ def key_id(name: str, public_key: bytes) -> bytes:
     return sha256(name.encode() + b"\n" + _ED25519 + public_key).digest()[:_KEY_ID_BYTES]
 
 
-def read(note: str) -> Signed:
-    """The checkpoint in a note as `signed` makes it; more signatures, such as those of witnesses, may follow.
+def read(note: str) -> SignedCheckpoint:
+    """The checkpoint in a note as `format_signed_note` makes it; more signatures, such as those of witnesses, may
+    follow.
 
     Raises:
         CorruptError: it is something else.
@@ -79,13 +80,13 @@ def read(note: str) -> Signed:
         own = next(line for line in signatures.splitlines() if line.startswith(f"{_DASH}{origin} "))
         raw = a2b_base64(own.rpartition(" ")[2], strict_mode=True)
     except (ValueError, Error, StopIteration):
-        raise CorruptError(_WRONG) from None
+        raise CorruptError(_INVALID_MESSAGE) from None
     if checkpoint.text != text + "\n" or len(checkpoint.root) != _ROOT_BYTES or len(raw) != 4 + _SIGNATURE_BYTES:
-        raise CorruptError(_WRONG)
-    return Signed(checkpoint, raw[:_KEY_ID_BYTES], raw[_KEY_ID_BYTES:])
+        raise CorruptError(_INVALID_MESSAGE)
+    return SignedCheckpoint(checkpoint, raw[:_KEY_ID_BYTES], raw[_KEY_ID_BYTES:])
 
 
-_WRONG: Final = "not an audit log checkpoint"
+_INVALID_MESSAGE: Final = "not an audit log checkpoint"
 
 
 def _base64(data: bytes) -> str:

@@ -39,32 +39,32 @@ class RatchetStep(NamedTuple):
         return self.keys[:KEY_BYTES]
 
 
-def first(seed: bytes) -> RatchetStep:
+def first_step(seed: bytes) -> RatchetStep:
     """The keys of record 0 of a log with this first seed."""
-    return RatchetStep(0, *stride(seed))
+    return RatchetStep(0, *derive_stride(seed))
 
 
-def after(step: RatchetStep) -> RatchetStep:
+def next_step(step: RatchetStep) -> RatchetStep:
     """The keys of the next record."""
     number, seed, keys = step
     keys = keys[KEY_BYTES:]
-    return RatchetStep(number + 1, seed, keys) if keys else RatchetStep(number + 1, *stride(seed))
+    return RatchetStep(number + 1, seed, keys) if keys else RatchetStep(number + 1, *derive_stride(seed))
 
 
-def at(step: RatchetStep, number: int) -> RatchetStep:
+def advance_to(step: RatchetStep, number: int) -> RatchetStep:
     """The keys of a later record, or of the same one."""
     _, seed, keys = step
     for _ in range(number // STRIDE - step.number // STRIDE):
-        seed, keys = stride(seed)
-    return RatchetStep(number, seed, left(keys, number))
+        seed, keys = derive_stride(seed)
+    return RatchetStep(number, seed, remaining_keys(keys, number))
 
 
-def left(keys: bytes, number: int) -> bytes:
+def remaining_keys(keys: bytes, number: int) -> bytes:
     """The keys of a stride from the record of this number on."""
     return keys[number % STRIDE * KEY_BYTES - KEYS_BYTES :]
 
 
-def stride(seed: bytes) -> tuple[bytes, bytes]:
+def derive_stride(seed: bytes) -> tuple[bytes, bytes]:
     """The seed of the next stride, and the keys of this one."""
     made = shake_256(seed).digest(SEED_BYTES + KEYS_BYTES)
     return made[:SEED_BYTES], made[SEED_BYTES:]
@@ -85,6 +85,6 @@ class RecordKeys:
         """The keys of one record."""
         stride_number = number // STRIDE - self._first
         while len(self._strides) <= stride_number:
-            self._strides.append(stride(self._strides[-1][0]))
+            self._strides.append(derive_stride(self._strides[-1][0]))
         seed, keys = self._strides[stride_number]
-        return RatchetStep(number, seed, left(keys, number))
+        return RatchetStep(number, seed, remaining_keys(keys, number))

@@ -18,7 +18,7 @@ from json import JSONEncoder, loads
 from typing import Any, Final
 
 from ...model.named_tuple import NamedTuple
-from .ratchet import KEY_BYTES, RatchetStep, stride
+from .ratchet import KEY_BYTES, RatchetStep, derive_stride
 
 CODE_BYTES: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
 NO_CODE: Final = b"0" * CODE_BYTES  # stands before record 0
@@ -36,7 +36,7 @@ _BLOCK: Final = 32  # bytes: an encrypted text has a multiple of them, so that i
 
 
 class RecordDraft(NamedTuple):
-    """The contents of a new record, as JSON; see `drafted`.
+    """The contents of a new record, as JSON; see `draft_record`.
 
     Attributes:
         op: the operation: a verb of the library, or something that is done to the log itself.
@@ -49,13 +49,13 @@ class RecordDraft(NamedTuple):
     of: str | None = None
 
 
-def drafted(op: str, members: Mapping[str, Any], of: Mapping[str, Any] | None = None) -> RecordDraft:
+def draft_record(op: str, members: Mapping[str, Any], of: Mapping[str, Any] | None = None) -> RecordDraft:
     """A draft of texts, numbers, and lists and mappings of these."""
     text = _json(members)[1:-1]
     return RecordDraft(op, f",{text}" if text else "", None if of is None else _json(of))
 
 
-class Record(NamedTuple):
+class LogRecord(NamedTuple):
     """The contents of a record.
 
     Attributes:
@@ -71,7 +71,7 @@ class Record(NamedTuple):
     members: Mapping[str, Any]
 
 
-def line(draft: RecordDraft, step: RatchetStep, before: bytes, time: int, *, clear: bool) -> bytes:
+def encode_record(draft: RecordDraft, step: RatchetStep, before: bytes, time: int, *, clear: bool) -> bytes:
     """A record's line, without its line break.
 
     Args:
@@ -87,12 +87,12 @@ def line(draft: RecordDraft, step: RatchetStep, before: bytes, time: int, *, cle
     elif clear:
         named = f',"of":{of}'
     else:
-        named = f',"of":"{_hidden(of, key, time)}"'
+        named = f',"of":"{_encrypt_names(of, key, time)}"'
     head = f'{{"n":{number},"t":{time},"op":"{op}"{members}{named}'.encode()
-    return head + BEFORE_CODE + _code(key, before, head) + AFTER_CODE
+    return head + BEFORE_CODE + _compute_mac(key, before, head) + AFTER_CODE
 
 
-def _code(key: bytes, before: bytes, head: bytes) -> bytes:
+def _compute_mac(key: bytes, before: bytes, head: bytes) -> bytes:
     """The code of a record.
 
     Args:
@@ -103,7 +103,9 @@ def _code(key: bytes, before: bytes, head: bytes) -> bytes:
     return blake2b(between + head, key=key, digest_size=DIGEST_BYTES).hexdigest().encode()
 
 
-def whole(lines: Sequence[bytes], start: int, step: RatchetStep, before: bytes) -> tuple[int, RatchetStep, bytes]:
+def verify_lines(
+    lines: Sequence[bytes], start: int, step: RatchetStep, before: bytes
+) -> tuple[int, RatchetStep, bytes]:
     """Find the first line, from ``start`` on, that is not the record that must be there.
 
     Args:
@@ -117,31 +119,31 @@ def whole(lines: Sequence[bytes], start: int, step: RatchetStep, before: bytes) 
     number, seed, keys = step
     at = start
     for line in lines[start:] if start else lines:
-        code = _code(keys[:KEY_BYTES], before, line[:_HEAD_END])
+        code = _compute_mac(keys[:KEY_BYTES], before, line[:_HEAD_END])
         if line[_HEAD_END:] != BEFORE_CODE + code + AFTER_CODE:
             break
         before = code
         at += 1
         keys = keys[KEY_BYTES:]
         if not keys:
-            seed, keys = stride(seed)
+            seed, keys = derive_stride(seed)
     return at, RatchetStep(number + at - start, seed, keys), before
 
 
-def number_of(line: bytes) -> int | None:
+def peek_number(line: bytes) -> int | None:
     """The number that a line claims, without reading the rest."""
     digits = line[5 : line.find(b",", 5, 26)] if line.startswith(b'{"n":') else b""
     return int(digits) if digits.isdigit() else None
 
 
-def time_of(line: bytes) -> int:
+def peek_time(line: bytes) -> int:
     """The time that a line claims, in microseconds since 1970, without reading the rest; 0 if it has none."""
     start = line.find(b',"t":', 5, 31) + 5
     digits = line[start : line.find(b",", start, start + 20)]
     return int(digits) if digits.isdigit() else 0
 
 
-def read(line: bytes, step: RatchetStep | None) -> Record | None:
+def decode_record(line: bytes, step: RatchetStep | None) -> LogRecord | None:
     """The record in a line; ``None`` if it is not one.
 
     Args:
@@ -156,33 +158,33 @@ def read(line: bytes, step: RatchetStep | None) -> Record | None:
         return None
     hidden = members.get("of")
     if isinstance(hidden, str):
-        of = None if step is None else _shown(hidden, step.key, time)
+        of = None if step is None else _decrypt_names(hidden, step.key, time)
         if of is None:
             del members["of"]
         else:
             members["of"] = of
-    return Record(number, time, op, members)
+    return LogRecord(number, time, op, members)
 
 
-def _hidden(text: str, key: bytes, time: int) -> str:
+def _encrypt_names(text: str, key: bytes, time: int) -> str:
     """Encrypt under a record's own key, which encrypts nothing else.
 
     The time is in it because a writer that was killed in the middle of a line leaves its key to the next one.
     """
     raw = text.encode()
     raw = raw.ljust(-len(raw) % _BLOCK + len(raw))  # JSON allows white space at its end
-    return b2a_base64(_mixed(raw, key, time), newline=False).decode()
+    return b2a_base64(_xor_keystream(raw, key, time), newline=False).decode()
 
 
-def _shown(hidden: str, key: bytes, time: int) -> Mapping[str, Any] | None:
+def _decrypt_names(hidden: str, key: bytes, time: int) -> Mapping[str, Any] | None:
     try:
-        of = loads(_mixed(a2b_base64(hidden, strict_mode=True), key, time))
+        of = loads(_xor_keystream(a2b_base64(hidden, strict_mode=True), key, time))
     except (Error, ValueError, OverflowError, RecursionError):  # OverflowError: no writer has such a time
         return None
     return of if isinstance(of, dict) else None
 
 
-def _mixed(data: bytes, key: bytes, time: int) -> bytes:
+def _xor_keystream(data: bytes, key: bytes, time: int) -> bytes:
     """Add the key stream of SHAKE256 (FIPS 202) over the key and the time, which is 8 bytes, so that none is two."""
     stream = shake_256(b"names" + key + time.to_bytes(8)).digest(len(data))
     return (int.from_bytes(data) ^ int.from_bytes(stream)).to_bytes(len(data))

@@ -27,13 +27,13 @@ class MerkleTree:
 
     def add(self, leaves: Iterable[bytes]) -> None:
         for leaf in leaves:
-            made = sha256(_LEAF + leaf).digest()
+            node = sha256(_LEAF + leaf).digest()
             self.size += 1
             size = self.size
             while size % 2 == 0:  # the new leaf completes a subtree
-                made = sha256(_NODE + self.peaks.pop() + made).digest()
+                node = sha256(_NODE + self.peaks.pop() + node).digest()
                 size //= 2
-            self.peaks.append(made)
+            self.peaks.append(node)
 
     @property
     def root(self) -> bytes:

@@ -17,23 +17,23 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
 from ... import __version__
-from ...cli.options import RehearsedOptions, argument, file_to_write, flag, option, repeated
-from ...cli.output import name_program
+from ...cli.options import DryRunOptions, argument, flag, option, parse_output_path, repeated
+from ...cli.output import adapt_program_name
 from ...cli.public_keys import read_public_keys
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ...formats.age.plugins import PluginRecipient
 from ...model.home import default_home
-from ...stores.provider import is_alone
-from ...transports.timers import AUTO, KINDS, Timer, digest
+from ...stores.provider import is_user_store
+from ...transports.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
 from .. import backups, retention
-from ..file import rehearse, save
-from ..gathering import Gathering
-from ..lines import Head, encoded
-from ..sheets import MOST, new_sheets, printed
+from ..file import check_backup_path, write_backup
+from ..gathering import BackupCollector
+from ..lines import BackupHeader, encode_backup
+from ..sheets import MAX_SHEETS, format_sheets, new_sheets
 from ..timer_warnings import record_activity
-from .keys import new_passphrase
+from .keys import read_new_passphrase
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,33 +46,33 @@ _KEPT_BY_TIMER: Final = 14
 _SPLIT: Final = re.compile(r"([0-9]{1,2})/([0-9]{1,2})")
 
 
-def _share(text: str) -> tuple[int, int]:
+def _parse_split(text: str) -> tuple[int, int]:
     found = _SPLIT.fullmatch(text)
     needed, count = (int(found[1]), int(found[2])) if found else (0, 0)
-    if not 2 <= needed <= count <= MOST:
-        raise ArgumentValueError(f"expected M/N such as 2/3, where 2 <= M <= N <= {MOST}")
+    if not 2 <= needed <= count <= MAX_SHEETS:
+        raise ArgumentValueError(f"expected M/N such as 2/3, where 2 <= M <= N <= {MAX_SHEETS}")
     return needed, count
 
 
-def _number(text: str) -> int:
+def _parse_count(text: str) -> int:
     if not (text.isascii() and text.isdecimal() and int(text[:9]) > 0):
         raise ArgumentValueError("expected a positive integer")
     return int(text)
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (("to", "sheet"), ("to", "split"))
 
-    file: str = argument("FILE", "file to create, or a directory to create it in", read=file_to_write)
+    file: str = argument("FILE", "file to create, or a directory to create it in", read=parse_output_path)
     to: tuple[str, ...] = repeated(
         "--to", "KEY", "encrypt to this age or SSH public key, or to the keys in this file (repeatable)"
     )
     sheet: bool = flag("--sheet", help="print a recovery sheet with words that decrypt the backup")
     split: tuple[int, int] | None = option(
-        "--split", "M/N", "print N recovery sheets, any M of which decrypt the backup", read=_share
+        "--split", "M/N", "print N recovery sheets, any M of which decrypt the backup", read=_parse_split
     )
     keep: int | None = option(
-        "--keep", "N", "keep the newest N backups in the directory and delete older ones", read=_number
+        "--keep", "N", "keep the newest N backups in the directory and delete older ones", read=_parse_count
     )
     force: bool = flag("--force", help="overwrite FILE if it exists")
     install_timer: str | None = option(
@@ -94,18 +94,18 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         )
     session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
     if is_folder and not options.dry_run:
-        backups.identify()
+        backups.ensure_identity()
     place = os.path.join(options.file, backups.new_name(session.store)) if is_folder else options.file
-    rehearse(place, over=options.force and not is_folder)
+    check_backup_path(place, over=options.force and not is_folder)
     if options.install_timer is not None:
-        return _timed(session, options, options.install_timer)
-    recipients, sheets = _recipients(session, options)
-    gathering = Gathering(session.operations)
-    lines = encoded(Head(session.store, datetime.now(UTC), __version__), gathering.pieces())
+        return _install_timer(session, options, options.install_timer)
+    recipients, sheets = _choose_recipients(session, options)
+    gathering = BackupCollector(session.operations)
+    lines = encode_backup(BackupHeader(session.store, datetime.now(UTC), __version__), gathering.collect_items())
     if options.dry_run:
         size = sum(map(len, lines))
     else:
-        size = save(place, recipients, lines, over=options.force and not is_folder)
+        size = write_backup(place, recipients, lines, over=options.force and not is_folder)
         if is_folder:
             retention.write_index(os.path.basename(place), gathering.hashes)
         if not gathering.lost:
@@ -121,7 +121,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
             )
     entries = f"{gathering.entries} {'secret' if gathering.entries == 1 else 'secrets'}"
     notes = [
-        f"{options.done('backed', 'back')} up {entries} from the {session.store} store to {place}",
+        f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {place}",
         *gathering.lost,
     ]
     if removed:
@@ -135,23 +135,23 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
             f"{gathering.lost[0]}{more}; everything else was backed up",
             hint="run `fw doctor` to see what is damaged",
         )
-    document = _document(session, options, sheets, gathering, file=place, size=size, removed=removed)
+    document = _build_document(session, options, sheets, gathering, file=place, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)
 
 
 def _record_backup(session: Session, destination: str) -> None:
     with suppress(StoreError, OSError):  # the backup is made, whether or not `status` knows of it
-        if is_alone(session.store):
-            backups.note(session.store)
+        if is_user_store(session.store):
+            backups.record_backup(session.store)
     if os.path.isdir(destination):
         record_activity(os.path.realpath(destination), _name_store(session))
 
 
-def _document(
+def _build_document(
     session: Session,
     options: Options,
     sheets: Sequence[Sheet],
-    gathering: Gathering | None = None,
+    gathering: BackupCollector | None = None,
     *,
     file: str | None = None,
     size: int = 0,
@@ -173,7 +173,7 @@ def _document(
     }
 
 
-def _recipients(session: Session, options: Options) -> tuple[list[Recipient], list[Sheet]]:
+def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipient], list[Sheet]]:
     """The backup's recipients; the sheets are shown before anything is encrypted to them."""
     if options.to:
         keys = [key for each in options.to for key in read_public_keys(session, each, "--to")]
@@ -188,12 +188,12 @@ def _recipients(session: Session, options: Options) -> tuple[list[Recipient], li
         return [], []
     if wants_sheet:
         key, sheets = new_sheets(*(options.split or (1, 1)))
-        session.output.stream(name_program(printed(key, sheets)))
+        session.output.stream(adapt_program_name(format_sheets(key, sheets)))
         session.output.note(
             f"print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
         )
         return [key.public], sheets
-    return [new_passphrase(session)], []
+    return [read_new_passphrase(session)], []
 
 
 def _connect(session: Session, options: Options, key: PluginRecipient) -> Recipient:
@@ -211,16 +211,16 @@ def _connect(session: Session, options: Options, key: PluginRecipient) -> Recipi
     return plugin
 
 
-def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
+def _install_timer(session: Session, options: Options, kind: str) -> Result[BackupMade]:
     """`--install-timer`."""
-    from ...cli.timers import choose_scheduler, install, warn_of_passphrase
+    from ...cli.timers import choose_scheduler, install, warn_if_passphrase_needed
 
     choose_scheduler(kind)  # fail before a recovery sheet is printed
-    recipients, sheets = _recipients(session, options)
-    warn_of_passphrase(session)
+    recipients, sheets = _choose_recipients(session, options)
+    warn_if_passphrase_needed(session)
     place = os.path.realpath(options.file)
-    timer = Timer(
-        f"factorywager-backup-{digest(place, session.store)}",
+    timer = ScheduledCommand(
+        f"factorywager-backup-{hash_timer_name(place, session.store)}",
         f"Back up the {session.store} store to {place}",
         place,
         (
@@ -232,7 +232,7 @@ def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
         session.settings.given(),
         "daily",
     )
-    result = install(session, timer, kind, options, lambda made: _document(session, options, sheets, timer=made))
+    result = install(session, timer, kind, options, lambda made: _build_document(session, options, sheets, timer=made))
     if not options.dry_run:
         record_activity(place, _name_store(session))
     return result
@@ -240,4 +240,4 @@ def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
 
 def _name_store(session: Session) -> str:
     """The store's own name: a scheduler may not reach the keyring, and `auto` would save the vault instead."""
-    return session.store if is_alone(session.store) else session.settings.store
+    return session.store if is_user_store(session.store) else session.settings.store

@@ -15,8 +15,8 @@ from ...formats.age.keys import Passphrase
 from ...formats.age.plugins import PluginIdentity
 from ...formats.age.recipients import has_private_key, is_public_key, list_key_lines
 from ...stores.vault.passphrase_file import reveal_forms
-from ...transports.files.reading import FileKind, named, read_named, text_of
-from ...vault_admin.commands.passphrases import weighed
+from ...transports.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from ...vault_admin.commands.passphrases import warn_if_weak
 from ..sheet_input import prompt_for_sheets, read_sheet_file
 from ..sheet_text import has_sheet
 
@@ -27,18 +27,18 @@ if TYPE_CHECKING:
     from ...formats.age.keys import DeviceIdentity, Identity, Stanza
     from ...model import Secret
 
-_KIND: Final = FileKind("a key file", 1 << 18)
-_USE_FILE: Final = "pass --key FILE, where FILE contains the private key or the recovery sheet's words"
+_KEY_FILE: Final = FileKind("a key file", 1 << 18)
+_KEY_FILE_HINT: Final = "pass --key FILE, where FILE contains the private key or the recovery sheet's words"
 
 
-def new_passphrase(session: Session) -> Passphrase:
+def read_new_passphrase(session: Session) -> Passphrase:
     """A passphrase from a pipe, if standard input is one, else typed twice."""
-    phrase = _piped(session) or session.prompts.new_secret("New backup passphrase")
-    with weighed(session, phrase, "the backup").lease() as view:
+    phrase = _read_piped_secret(session) or session.prompts.new_secret("New backup passphrase")
+    with warn_if_weak(session, phrase, "the backup").lease() as view:
         return Passphrase(bytes(view))
 
 
-def identities(
+def load_identities(
     session: Session, path: str, key: str | None, stanzas: Sequence[Stanza]
 ) -> Sequence[Identity | DeviceIdentity]:
     """The identities that may open a backup.
@@ -51,25 +51,25 @@ def identities(
         ArgumentValueError: it is encrypted to a key, and none is given.
     """
     if key is not None:
-        return _in_file(session, key)
+        return _read_key_file(session, key)
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
-        phrase = _piped(session) or session.prompts.secret(f"Passphrase for {path}")
+        phrase = _read_piped_secret(session) or session.prompts.secret(f"Passphrase for {path}")
         return [*map(Passphrase, reveal_forms(phrase))]
     if "X25519" in kinds and session.at_terminal:
         return [prompt_for_sheets(session)]
     what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
     if not kinds & {"X25519", "ssh-ed25519", "ssh-rsa"}:
         what = "the key of an age plugin"
-    raise ArgumentValueError(f"{path} is encrypted to {what}", hint=_USE_FILE)
+    raise ArgumentValueError(f"{path} is encrypted to {what}", hint=_KEY_FILE_HINT)
 
 
-def _in_file(session: Session, path: str) -> Sequence[Identity | DeviceIdentity]:
+def _read_key_file(session: Session, path: str) -> Sequence[Identity | DeviceIdentity]:
     if not os.path.lexists(path) and (has_private_key(path) or is_public_key(path) or has_sheet(path)):
-        raise ArgumentValueError("--key expects a file name, not the key itself", hint=_USE_FILE)
-    raw, where = read_named(path, _KIND, Deadline(session.options.timeout)).raw, named(path)
-    if not is_encrypted(raw) and _is_sheet(text_of(raw)):
-        return read_sheet_file(session, text_of(raw), where)
+        raise ArgumentValueError("--key expects a file name, not the key itself", hint=_KEY_FILE_HINT)
+    raw, where = read_user_file(path, _KEY_FILE, Deadline(session.options.timeout)).raw, describe_path(path)
+    if not is_encrypted(raw) and _is_sheet(decode_file_text(raw)):
+        return read_sheet_file(session, decode_file_text(raw), where)
     keys = read_identities(raw, where, cache(lambda: _ask_key_passphrase(session, where)), session.output.warning)
     return [
         connect_plugin(session, key, "to decrypt a backup") if isinstance(key, PluginIdentity) else key for key in keys
@@ -88,7 +88,7 @@ def _is_sheet(text: str) -> bool:
 
 def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
     try:
-        return reveal_forms(_piped(session) or session.prompts.secret(f"Passphrase for {where}"))
+        return reveal_forms(_read_piped_secret(session) or session.prompts.secret(f"Passphrase for {where}"))
     except InteractionNotAllowedError:
         raise AuthenticationError(
             f"{where} is protected by a passphrase, but prompting is not possible",
@@ -96,7 +96,7 @@ def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
         ) from None
 
 
-def _piped(session: Session) -> Secret | None:
+def _read_piped_secret(session: Session) -> Secret | None:
     """The contents of standard input; ``None`` if it is a terminal, or empty."""
     from ...model import Secret
 

@@ -14,37 +14,40 @@ from collections import Counter
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...cli.options import argument, option, optional, version_number
+from ...cli.options import argument, option, optional, parse_version_number
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import iso, local
-from ...cli.statuses import PERSON
+from ...cli.spans import format_iso, format_local
+from ...cli.statuses import EXIT_NEEDS_ATTENTION
 from ...errors import ArgumentValueError
 from ...history.commands import restore
 from ...model.plurals import format_count
-from ...project.naming import words
-from ..file import opened
-from ..merging import Fate
-from ..restoring import Restoring
-from .keys import identities
+from ...project.naming import format_command_argument
+from ..file import open_backup
+from ..merging import RestoreOutcome
+from ..restoring import BackupRestorer
+from .keys import load_identities
 
 if TYPE_CHECKING:
     from ...history.commands.documents import Restored
     from .documents import BackupRestored, EntryMerged
 
-_MOST: Final = 8  # rows of one kind, so that all fits on a screen
+_MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
 
 # Details about an entry, in stores that keep former values, and in others.
 _DETAILS: Final = {
-    Fate.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
-    Fate.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
-    Fate.CONFLICT: ("kept the current value; run `fw history {}` to find the backup's value", "kept the current value"),
+    RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
+    RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
+    RestoreOutcome.CONFLICT: (
+        "kept the current value; run `fw history {}` to find the backup's value",
+        "kept the current value",
+    ),
 }
 
 
-def _version(text: str) -> int:
+def _parse_version(text: str) -> int:
     try:
-        return version_number(text)
+        return parse_version_number(text)
     except ArgumentValueError:
         if os.path.lexists(text):
             raise ArgumentValueError("only one backup can be restored at a time") from None
@@ -54,7 +57,7 @@ def _version(text: str) -> int:
 class Options(restore.Options):
     name: str = argument("FILE", "the backup file")
     version: int | None = optional(
-        "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_version
+        "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_parse_version
     )
     key: str | None = option(
         "--key", "FILE", "file containing the age or SSH private key, or the recovery sheet's words"
@@ -75,13 +78,13 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
         )
     if os.path.isdir(options.name):
         raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")
-    restoring = Restoring(session.operations)
-    with opened(options.name, partial(identities, session, options.name, options.key)) as backup:
+    restoring = BackupRestorer(session.operations)
+    with open_backup(options.name, partial(load_identities, session, options.name, options.key)) as backup:
         restoring.restore(backup)
         made = backup.head.made
-    fates = Counter(restoring.fates.values())
+    fates = Counter(restoring.outcomes.values())
     entries: list[EntryMerged] = [
-        {"fate": fate.value, "service": ref.service, "name": ref.name} for ref, fate in restoring.fates.items()
+        {"fate": fate.value, "service": ref.service, "name": ref.name} for ref, fate in restoring.outcomes.items()
     ]
     entries += [
         {"fate": "failed", "service": error.service, "name": error.name}
@@ -91,14 +94,14 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     document: BackupRestored = {
         "store": session.store,
         "file": options.name,
-        "made": iso(made),
+        "made": format_iso(made),
         "entries": entries,
         "runs": {name: number for name, number in restoring.runs.items() if number},
         "dry_run": options.dry_run,
     }
-    rows = _rows(session, restoring)
-    changed = fates[Fate.RESTORED] + fates[Fate.REPLACED]
-    notes = [f"{fates[Fate.SAME]} already matched the backup"] if fates[Fate.SAME] else []
+    rows = _build_rows(session, restoring)
+    changed = fates[RestoreOutcome.RESTORED] + fates[RestoreOutcome.REPLACED]
+    notes = [f"{fates[RestoreOutcome.SAME]} already matched the backup"] if fates[RestoreOutcome.SAME] else []
     if runs := sum(restoring.runs.values()):
         notes.append(
             f"also restored the records of {runs} earlier {'run' if runs == 1 else 'runs'} (for resume and undo)"
@@ -107,18 +110,19 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     every = f"{len(entries)} {'secret' if len(entries) == 1 else 'secrets'}"
     return Result(
         lambda: document,
-        answer=f"{options.done('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "
-        f"{local(made)})",
+        answer=f"{options.tense('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "
+        f"{format_local(made)})",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
-        status=PERSON if fates[Fate.CONFLICT] else 0,
+        status=EXIT_NEEDS_ATTENTION if fates[RestoreOutcome.CONFLICT] else 0,
         failure=next(iter(restoring.failed), None),
     )
 
 
-def _describe_protection(session: Session, restoring: Restoring) -> list[str]:
+def _describe_protection(session: Session, restoring: BackupRestorer) -> list[str]:
     notes = [
-        f"{ref} is protected in the backup; run `fw protect {words(session, ref)}` to delete its readable copies here"
+        f"{ref} is protected in the backup; run `fw protect {format_command_argument(session, ref)}` to delete its "
+        "readable copies here"
         for ref in restoring.newly_protected
     ]
     if restoring.skipped_runs:
@@ -132,16 +136,18 @@ def _describe_protection(session: Session, restoring: Restoring) -> list[str]:
     return notes
 
 
-def _rows(session: Session, restoring: Restoring) -> list[tuple[str, str, str]]:
+def _build_rows(session: Session, restoring: BackupRestorer) -> list[tuple[str, str, str]]:
     """The entries that a person should know of, the most urgent first."""
     rows = [
         ("failed", "-" if each.service is None else f"{each.service}/{each.name}", each.message)
         for each in restoring.failed
     ]
-    for fate in (Fate.CONFLICT, Fate.NEWER, Fate.REPLACED):
-        refs = sorted(ref for ref, each in restoring.fates.items() if each is fate)
+    for fate in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
+        refs = sorted(ref for ref, each in restoring.outcomes.items() if each is fate)
         detail = _DETAILS[fate][not restoring.keeps_history]
-        rows += [(fate.value, str(ref), detail.format(words(session, ref))) for ref in refs[:_MOST]]
-        if len(refs) > _MOST:
-            rows.append((fate.value, f"and {len(refs) - _MOST} more", "use --json to see all"))
+        rows += [
+            (fate.value, str(ref), detail.format(format_command_argument(session, ref))) for ref in refs[:_MAX_ROWS]
+        ]
+        if len(refs) > _MAX_ROWS:
+            rows.append((fate.value, f"and {len(refs) - _MAX_ROWS} more", "use --json to see all"))
     return rows

@@ -18,7 +18,7 @@ from ...cli.options import ReadingOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, UnavailableError
-from ...project.location import started_from
+from ...project.location import resolve_start_directory
 
 
 class Options(ReadingOptions):
@@ -34,15 +34,15 @@ def run(session: Session, options: Options) -> Result[None]:
             "--json cannot be used with `fw mcp`, which needs standard output for MCP messages", hint="remove --json"
         )
     if find_spec("h11") is None:
-        from ...model.installation import with_extra
+        from ...model.installation import format_extra_hint
 
-        raise UnavailableError("the MCP server requires the `agents` extra", hint=with_extra("agents"))
+        raise UnavailableError("the MCP server requires the `agents` extra", hint=format_extra_hint("agents"))
     if options.directory is not None:
-        os.chdir(started_from(options.directory))
+        os.chdir(resolve_start_directory(options.directory))
     if session.at_terminal:
         keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
         session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
-    agent = {} if session.at_terminal else read_agent_environment(session.parent)
+    agent = {} if session.at_terminal else read_agent_environment(session.parent_pid)
     restore_variables(agent)
     server = build_server(
         session.output, options, _write_message, debug=session.settings.debug, is_restored=bool(agent)

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 from ...errors import DeadlineError
 from ...flow import Deadline
 from ...matching.masker import Masker
-from ...running.masking import finder, list_forms
-from ...transports.child import Child
+from ...running.masking import choose_finder, list_forms
+from ...transports.child import ChildProcess
 from ...transports.process_tree import stop_tree
 from ...transports.processes import Command
 
@@ -24,9 +24,9 @@ _POLL: Final = 0.2  # seconds between checks for a cancellation
 _GRACE: Final = 3.0  # seconds for a stopped command to clean up, for example to revoke its leases
 _HALF: Final = 49_900  # bytes of the beginning, and of the end; with the line between them 100 kB at most
 
-_SEQUENCE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")  # ECMA-48, 5.4
-_BEGUN: Final = re.compile(r"\x1b(?:\[[0-?]{0,40}[ -/]{0,9})?\Z")
-_UNUSUAL: Final = re.compile(r"[^\n\t -~]")
+_ESCAPE_SEQUENCE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")  # ECMA-48, 5.4
+_PARTIAL_ESCAPE: Final = re.compile(r"\x1b(?:\[[0-?]{0,40}[ -/]{0,9})?\Z")
+_NOT_PLAIN_ASCII: Final = re.compile(r"[^\n\t -~]")
 
 
 class AgentOutput:
@@ -40,36 +40,38 @@ class AgentOutput:
 
     def __init__(self, values: Mapping[str, bytes]) -> None:
         forms = list_forms(values)
-        self._as_written, self._as_read = Masker(forms, finder()), Masker(forms, finder())
+        self._raw_masker, self._text_masker = Masker(forms, choose_finder()), Masker(forms, choose_finder())
         self._decoder = getincrementaldecoder("utf-8")("replace")
-        self._begun = ""
+        self._partial_escape = ""
         self._head, self._tail = bytearray(), bytearray()
-        self._left_out = 0
+        self._omitted = 0
 
     def add(self, data: bytes) -> None:
         """Take in the next bytes."""
-        self._keep(b"".join(self._as_read.feed(self._readable(b"".join(self._as_written.feed(data)), last=False))))
+        self._keep(
+            b"".join(self._text_masker.feed(self._strip_controls(b"".join(self._raw_masker.feed(data)), last=False)))
+        )
 
     def end(self) -> str:
         """The text; nothing more comes."""
-        rest = self._readable(b"".join(self._as_written.end()), last=True)
-        self._keep(b"".join([*self._as_read.feed(rest), *self._as_read.end()]))
-        between = f"\n[{self._left_out:,} bytes omitted]\n".encode() if self._left_out else b""
+        rest = self._strip_controls(b"".join(self._raw_masker.end()), last=True)
+        self._keep(b"".join([*self._text_masker.feed(rest), *self._text_masker.end()]))
+        between = f"\n[{self._omitted:,} bytes omitted]\n".encode() if self._omitted else b""
         return b"".join([self._head, between, self._tail]).decode(errors="ignore")
 
-    def _readable(self, data: bytes, *, last: bool) -> bytes:
-        text = self._begun + self._decoder.decode(data, last)
-        begun = None if last else _BEGUN.search(text)
-        self._begun = "" if begun is None else begun[0]
-        text = _SEQUENCE.sub("", text[: len(text) - len(self._begun)])
-        return _UNUSUAL.sub(lambda found: found[0] if found[0].isprintable() else "", text).encode()
+    def _strip_controls(self, data: bytes, *, last: bool) -> bytes:
+        text = self._partial_escape + self._decoder.decode(data, last)
+        begun = None if last else _PARTIAL_ESCAPE.search(text)
+        self._partial_escape = "" if begun is None else begun[0]
+        text = _ESCAPE_SEQUENCE.sub("", text[: len(text) - len(self._partial_escape)])
+        return _NOT_PLAIN_ASCII.sub(lambda found: found[0] if found[0].isprintable() else "", text).encode()
 
     def _keep(self, data: bytes) -> None:
         room = _HALF - len(self._head)
         self._head += data[:room]
         self._tail += data[room:]
         if (more := len(self._tail) - _HALF) > 0:
-            self._left_out += more
+            self._omitted += more
             del self._tail[:more]
 
 
@@ -93,7 +95,7 @@ def run_program(
         return None, ""
     output, chunk = AgentOutput(values), memoryview(bytearray(1 << 16))
 
-    def follow(child: Child, is_over: Callable[[], bool]) -> int | None:
+    def follow(child: ChildProcess, is_over: Callable[[], bool]) -> int | None:
         while not is_over():
             size = child.read(chunk, Deadline(_POLL))
             if size:
@@ -103,7 +105,7 @@ def run_program(
                     return child.wait(Deadline(_POLL))
         return None
 
-    with Child(Command(argv, os.environ), given=given, together=True) as child:
+    with ChildProcess(Command(argv, os.environ), input_source=given, merge_stderr=True) as child:
         status = follow(child, lambda: canceled.is_set() or deadline.remaining() == 0)
         if status is None:
             with stop_tree(child):

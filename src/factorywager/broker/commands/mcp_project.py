@@ -12,14 +12,14 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ...flow import blocking
 from ...model.named_tuple import NamedTuple
-from ...model.settings import BROKER, BROKER_ENV, Settings, knows_broker
+from ...model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
 from ...model.shell import quote_argument
 from ...project import current
 from ...project.delivery import check_declared
 from ...project.manifest.compiled import Manifest
-from ...project.outcome import ValueStatus, wipe
-from ...running.environment import inherited, is_secret
-from ...transports.processes import IMPORT_PATH, python
+from ...project.outcome import ValueStatus, wipe_outcomes
+from ...running.environment import looks_secret, read_own_environment
+from ...transports.processes import IMPORT_PATH, python_argv
 from ..status_client import fetch_status
 
 if TYPE_CHECKING:
@@ -29,15 +29,15 @@ if TYPE_CHECKING:
     from .mcp import Options
 
 # Starts this program, whatever is in the current directory.
-CODE: Final = (
+BOOTSTRAP_CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop(1)); sys.argv[0] = 'factorywager'; "
     "from factorywager.cli.main import program; program()"
 )
 _MISSING: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL, ValueStatus.WOULD_ASK)
-_PASSED: Final = ("service", "store", "timeout", "profile", "reason")
+_FORWARDED_OPTIONS: Final = ("service", "store", "timeout", "profile", "reason")
 
 
-class SecretsNow(NamedTuple):
+class SecretsSnapshot(NamedTuple):
     """The declared secrets at one moment.
 
     Attributes:
@@ -96,7 +96,7 @@ class SecretsNow(NamedTuple):
             raise ArgumentValueError(
                 f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
             )
-        if knows_broker() and name not in os.environ:
+        if has_broker_address() and name not in os.environ:
             raise ArgumentValueError(
                 f"this agent was started without a placeholder for {name}",
                 hint="ask the user to restart it with `fw run --broker`",
@@ -110,7 +110,7 @@ class AgentProject:
         self._output = output
         self._options = options
 
-    def now(self) -> SecretsNow:
+    def take_snapshot(self) -> SecretsSnapshot:
         """
         Raises:
             NotFoundError: there is no project here.
@@ -118,23 +118,23 @@ class AgentProject:
                 contradict those of the broker that it runs behind.
             UnavailableError: that broker does not respond.
         """
-        return self._ask_broker() if knows_broker() else self._read_store(self._options)
+        return self._ask_broker() if has_broker_address() else self._read_store(self._options)
 
-    def behind(self, now: SecretsNow, command: Sequence[str]) -> list[str]:
+    def build_run_argv(self, now: SecretsSnapshot, command: Sequence[str]) -> list[str]:
         """The argv that runs a command behind the broker: this server's own, or else a new one."""
-        words = [] if knows_broker() else ["--broker"]
+        words = [] if has_broker_address() else ["--broker"]
         if now.has_leases:  # only `run` knows these values
             words.append("--mask")
         words += [f"--except={name}" for name in now.protected]
-        words += self._options.spelled(_PASSED)
-        return [*python("-c", CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
+        words += self._options.to_arguments(_FORWARDED_OPTIONS)
+        return [*python_argv("-c", BOOTSTRAP_CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
 
-    def _read_store(self, options: Options) -> SecretsNow:
+    def _read_store(self, options: Options) -> SecretsSnapshot:
         session = Session("mcp", options, self._output)
         try:
-            project = current.project_of(session, session.settings.profiles)
+            project = current.load_project(session, session.settings.profiles)
             names = [name for name, each in project.manifest.declarations.items() if each.secret]
-            resolver = current.resolver_of(session, project)
+            resolver = current.create_resolver(session, project)
             try:
                 outcomes = blocking.run(resolver.resolve_all(names))
             finally:
@@ -146,23 +146,23 @@ class AgentProject:
             if outcome.value is not None:
                 with outcome.value.bytes as view:
                     values[name] = bytes(view)
-        wipe(outcomes)
+        wipe_outcomes(outcomes)
         failures = {
             name: each.problem or "its source returned an error"
             for name, each in outcomes.items()
             if each.status is ValueStatus.FAILED and not each.is_protected
         }
-        return SecretsNow(
+        return SecretsSnapshot(
             project.manifest,
             {name: None if name in failures else each.status not in _MISSING for name, each in outcomes.items()},
             failures,
             values,
-            _spell_setter(session.settings.profiles, options.store, options.service),
+            _format_set_command(session.settings.profiles, options.store, options.service),
             any(each.status is ValueStatus.WOULD_LEASE for each in outcomes.values()),
             [name for name, each in outcomes.items() if each.is_protected],
         )
 
-    def _ask_broker(self) -> SecretsNow:
+    def _ask_broker(self) -> SecretsSnapshot:
         """The broker's view.  The store is read only to mask its values, if it can be reached from here."""
         status = fetch_status(os.environ[BROKER])
         self._check_options(status)
@@ -178,12 +178,12 @@ class AgentProject:
             with suppress(FactoryWagerError):
                 values |= self._read_store(options).values
         marks = [os.fsencode(mark) for mark in status["placeholders"].values()]
-        return SecretsNow(
+        return SecretsSnapshot(
             manifest,
             {name: status["stored"].get(name) for name in names},
             {},
             {name: value for name, value in values.items() if value and not any(mark in value for mark in marks)},
-            _spell_setter(status["profiles"], flags["store"], flags["service"]),
+            _format_set_command(status["profiles"], flags["store"], flags["service"]),
         )
 
     def _check_options(self, status: Mapping[str, Any]) -> None:
@@ -205,11 +205,11 @@ class AgentProject:
 
 
 def _list_inherited_secrets() -> dict[str, bytes]:
-    found = inherited().items()
-    return {name.decode(errors="backslashreplace"): value for name, value in found if is_secret(name, value)}
+    found = read_own_environment().items()
+    return {name.decode(errors="backslashreplace"): value for name, value in found if looks_secret(name, value)}
 
 
-def _spell_setter(profiles: Sequence[str], store: str | None, service: str | None) -> str:
+def _format_set_command(profiles: Sequence[str], store: str | None, service: str | None) -> str:
     """`fw set` has no --profile option, and `fw setup` has."""
     profile = "" if [*profiles] == ["default"] else ",".join(profiles)
     chosen = {"--profile": profile, "--store": store, "--service": service}

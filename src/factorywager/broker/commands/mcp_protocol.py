@@ -20,7 +20,7 @@ _META: Final = "io.modelcontextprotocol/"
 _CACHING: Final = {"cacheScope": "private", "ttlMs": 0}
 _PARSE_ERROR, _INVALID_REQUEST, _UNKNOWN_METHOD, _INVALID_PARAMS, _UNSUPPORTED = -32700, -32600, -32601, -32602, -32022
 _QUESTION: Final = "question"  # the key of a tool's only input request
-_STOPPING: Final = 15.0  # seconds for a call to stop its command when the server exits
+_STOP_TIMEOUT: Final = 15.0  # seconds for a call to stop its command when the server exits
 
 
 class _ProtocolError(Exception):
@@ -117,7 +117,7 @@ class McpServer:
             for call, _ in running:
                 call.cancel()
             for _, thread in running:
-                thread.join(_STOPPING)
+                thread.join(_STOP_TIMEOUT)
 
     def send_request(self, request: Mapping[str, Any], call: ToolCall) -> None:
         """Send a request to the client; the response goes to the call's `replies`."""

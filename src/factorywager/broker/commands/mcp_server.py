@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from ... import __version__
-from ...cli.output import name_program
+from ...cli.output import adapt_program_name
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.settings import BROKER_ENV
 from .mcp_protocol import McpServer, ToolCall
@@ -141,7 +141,7 @@ def build_server(
 
     def describe_error(error: Exception) -> str:
         if isinstance(error, FactoryWagerError):
-            return f"{error}\n{name_program(error.hint)}" if error.hint else str(error)
+            return f"{error}\n{adapt_program_name(error.hint)}" if error.hint else str(error)
         if debug:
             from traceback import format_tb
 

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError, DeadlineError, PlatformError
 from ...flow import Deadline
-from ...transports.processes import IMPORT_PATH, python
-from ..client import NAMED
-from ..refusal import name_command
+from ...transports.processes import IMPORT_PATH, python_argv
+from ..client import VARIABLE_PATTERN
+from ..refusal import get_command_name
 from .mcp_programs import run_program
 from .mcp_server import DEFAULT_TIMEOUT
 
@@ -32,7 +32,7 @@ class AgentTools:
         self._call = call
 
     def list_secrets(self) -> dict[str, Any]:
-        now = self._project.now()
+        now = self._project.take_snapshot()
         declared = now.manifest.declarations
         return {
             "result": [
@@ -47,8 +47,10 @@ class AgentTools:
             raise ArgumentValueError("`command` must not be empty")
         if any("\0" in word for word in command):
             raise ArgumentValueError("`command` must not contain a NUL character")
-        deadline, now = Deadline(timeout), self._project.now()
-        status, output = run_program(self._project.behind(now, command), now.values, deadline, self._call.canceled)
+        deadline, now = Deadline(timeout), self._project.take_snapshot()
+        status, output = run_program(
+            self._project.build_run_argv(now, command), now.values, deadline, self._call.canceled
+        )
         result = {"status": status, "output": output} | ({"skipped": [*now.protected]} if now.protected else {})
         if status is not None:
             return result
@@ -65,12 +67,12 @@ class AgentTools:
     ) -> dict[str, Any]:
         if not url.lower().startswith("https://"):
             raise ArgumentValueError("invalid URL: it must start with https://")
-        deadline, now = Deadline(timeout), self._project.now()
+        deadline, now = Deadline(timeout), self._project.take_snapshot()
         for text in (headers or {}).values():
-            for found in NAMED.finditer(text):
+            for found in VARIABLE_PATTERN.finditer(text):
                 now.check_sendable(found[1] or found[2])
         asked = {"method": method, "url": url, "headers": headers or {}, "body": body, "names": now.sendable}
-        argv = self._project.behind(now, python("-c", _CLIENT, IMPORT_PATH))
+        argv = self._project.build_run_argv(now, python_argv("-c", _CLIENT, IMPORT_PATH))
         status, output = run_program(argv, now.values, deadline, self._call.canceled, json.dumps(asked).encode())
         head, _, text = output.partition("\n")
         try:
@@ -89,12 +91,12 @@ class AgentTools:
         return {**answer, "text": text, **({"timed_out": True} if status is None else {})}
 
     def ask_for_secret(self, name: str) -> dict[str, Any]:
-        now = self._project.now()
+        now = self._project.take_snapshot()
         if now.is_stored(name):
             return {"result": f"{name} is stored"}
-        how = f"`{name_command()} {now.setter} {name}` in a terminal in the project directory"
+        how = f"`{get_command_name()} {now.setter} {name}` in a terminal in the project directory"
         action = self._call.ask_user(f"The agent needs {name}. Run {how}, then accept.")
-        if action is not None and self._project.now().is_stored(name):
+        if action is not None and self._project.take_snapshot().is_stored(name):
             return {"result": f"{name} is stored"}
         # Codex also answers "decline" when it runs unattended and has shown nothing
         if action == "decline" and not self._call.client.startswith("codex"):

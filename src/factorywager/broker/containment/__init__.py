@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError, PlatformError
 from ...model.home import user_home
-from ...project.location import here
+from ...project.location import get_current_directory
 from ...transports.launch import Program
 from ...transports.private_network import PrivateNetwork
-from ...transports.processes import find
-from ..environment import OWN_SERVERS
+from ...transports.processes import find_program
+from ..environment import LOOPBACK_NO_PROXY
 from ..hosts import list_allowed_hosts, list_loopback_ports
 from .agent_files import hide_agent_servers, share_agent_files
 from .mounts import Mounts, contains_path
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from .project import Workspace
 
 # Not the caller's PATH: an earlier contained command may have left a program of this name there.
-_PLACES: Final = "/usr/bin:/bin:/usr/local/bin"
+_SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/local/bin"
 # See bwrap(1).
-_APART: Final = (
+_ISOLATION_OPTIONS: Final = (
     "--unshare-user",
     "--unshare-pid",
     "--unshare-ipc",
@@ -43,13 +43,13 @@ _APART: Final = (
     "ALL",
 )
 # They lead to what the command does not have.
-_LEADING_OUT: Final = frozenset(
+_REMOVED_VARIABLES: Final = frozenset(
     b"ALL_PROXY DBUS_SESSION_BUS_ADDRESS DISPLAY GPG_AGENT_INFO HTTP_PROXY SSH_AUTH_SOCK TEMP TMP TMPDIR "
     b"GIT_CONFIG_GLOBAL WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
 )
 
 
-class Containment:
+class Sandbox:
     """A bubblewrap sandbox for one command. Create it before any secret is read into this process.
 
     Args:
@@ -75,17 +75,19 @@ class Containment:
                 f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         try:
-            self._bubblewrap = find("bwrap", {"PATH": _PLACES})
+            self._bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
         except PlatformError:
             raise PlatformError(
                 f"{option} requires bubblewrap, which is not installed",
                 hint=f"install it (for example, `apt install bubblewrap`), or run without {option}",
             ) from None
-        self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"], option)
+        self.network = PrivateNetwork(
+            [self._bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"], option
+        )
         self._workspaces: list[Workspace] = []  # one for each start, with --watch
         self._mounts = Mounts()
 
-    def look(self, project: Project, command: Sequence[str]) -> list[str]:
+    def plan_mounts(self, project: Project, command: Sequence[str]) -> list[str]:
         """Find what the command will see, and return warnings for the user.
 
         Raises:
@@ -117,7 +119,7 @@ class Containment:
         """Listen for the servers on this machine that ``hosts`` names.  The broker may start later than the command."""
         self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handed)))
 
-    def around(self, program: Program, files: Sequence[str]) -> Program:
+    def wrap_program(self, program: Program, files: Sequence[str]) -> Program:
         """What starts a command in its view and network.
 
         Args:
@@ -128,16 +130,18 @@ class Containment:
             NotStartedError: there is no such command, or it would not see itself.
         """
         self._tools.check_program(program)
-        environment = {name: value for name, value in program.environment.items() if name not in _LEADING_OUT}
-        environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), OWN_SERVERS.encode())
-        environment[b"PWD"] = os.fsencode(here())  # the caller's may lead through a link that is not shared
+        environment = {name: value for name, value in program.environment.items() if name not in _REMOVED_VARIABLES}
+        environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), LOOPBACK_NO_PROXY.encode())
+        environment[b"PWD"] = os.fsencode(
+            get_current_directory()
+        )  # the caller's may lead through a link that is not shared
         mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
         mounts += self._tools.write_settings(os.path.dirname(files[0]))
         if self.network.sockets.is_redirected:
             mounts += mount_network_files(files[0], environment, self._mounts)
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
-        words = [self._bubblewrap, *_APART, *self._workspaces[-1].attach(mounts)]
+        words = [self._bubblewrap, *_ISOLATION_OPTIONS, *self._workspaces[-1].attach(mounts)]
         return self.network.inside(words, Program(program.argv, environment), self._mounts.pinned_links)
 
     def finish(self) -> list[str]:

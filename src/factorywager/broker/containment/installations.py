@@ -60,7 +60,7 @@ _XDG: Final = {
     "$XDG_STATE_HOME": "~/.local/state",
 }
 # Where a shared directory may hold settings with credentials, by the directory's name.
-_SETTINGS_BELOW: Final = {
+_NESTED_SETTINGS: Final = {
     "versions": "*/etc/npmrc */pip.conf */.condarc */envs/*/pip.conf",
     "installs": "*/*/etc/npmrc */*/pip.conf */*/.condarc maven/*/conf/settings.xml maven/*/*/conf/settings.xml",
     "image": "*/*/etc/npmrc",
@@ -70,7 +70,7 @@ _SETTINGS_BELOW: Final = {
 }
 _PROJECT_MARKS: Final = (".git", ".env", ".envrc", "factorywager.toml", "pyproject.toml", "Cargo.toml", "Gemfile")
 _VERSIONED: Final = re.compile(r"(?:^|[-_v])\d+\.\d+")
-_DEEPEST: Final = 3  # levels between a program and the root of its installation
+_MAX_DEPTH: Final = 3  # levels between a program and the root of its installation
 
 
 def expand_path(path: str, variable: str = "") -> str:
@@ -111,14 +111,14 @@ def list_companions(commands: Iterable[str]) -> list[tuple[str, str]]:
 
 def list_settings_below(directory: str) -> list[str]:
     """Return the settings files in a shared directory that may hold credentials."""
-    return [*match_paths(directory, _SETTINGS_BELOW.get(os.path.basename(directory), ""))]
+    return [*match_paths(directory, _NESTED_SETTINGS.get(os.path.basename(directory), ""))]
 
 
 def is_project(directory: str) -> bool:
     return any(os.path.lexists(f"{directory}/{name}") for name in _PROJECT_MARKS)
 
 
-class Installations:
+class InstallationFinder:
     """Finds the installation that a directory belongs to.  All paths are free of symbolic links.
 
     Attributes:
@@ -167,7 +167,7 @@ class Installations:
 
     def _search_upward(self, directory: str) -> list[str]:
         root = directory
-        for _ in range(_DEEPEST):
+        for _ in range(_MAX_DEPTH):
             if parts := self._match_layout(root):
                 return parts
             if self._is_general(root := os.path.dirname(root)):

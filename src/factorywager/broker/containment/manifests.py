@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import AccessDeniedError
 from ...model.digests import sha256
 from ...model.home import state_directory
-from ...project.location import PYPROJECT, here
+from ...project.location import PYPROJECT, get_current_directory
 from ...project.trust import Trust
 from .mounts import contains_path
 from .state import SharedState, locate_state, read_record
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from ...project.manifest_file import ManifestChange
     from ...project.project import Project
 
-STATE: Final = "project"  # the kind of `SharedState` whose record has the hashes
-BEFORE: Final = "files"  # in that record, while a sandbox runs: each file's hash when it started
-ORIGINAL: Final = "original files"  # the hash of each file before a sandbox first changed it
+STATE_KIND: Final = "project"  # the kind of `SharedState` whose record has the hashes
+START_HASHES: Final = "files"  # in that record, while a sandbox runs: each file's hash when it started
+ORIGINAL_HASHES: Final = "original files"  # the hash of each file before a sandbox first changed it
 
 
 def hash_file(path: str) -> str | None:
@@ -57,21 +57,21 @@ def record_own_change(change: ManifestChange) -> None:
         return
     top = path = os.path.realpath(change.path)
     while (top := os.path.dirname(top)) != "/":
-        if BEFORE in read_record(locate_state(top, STATE)):
-            state = SharedState(top, STATE)
+        if START_HASHES in read_record(locate_state(top, STATE_KIND)):
+            state = SharedState(top, STATE_KIND)
             with state.update(running=False):
                 # If it differs, the sandbox has changed the file too.
-                if (hashes := state.record.get(BEFORE, {})).get(path) == sha256(change.before).hexdigest():
+                if (hashes := state.record.get(START_HASHES, {})).get(path) == sha256(change.before).hexdigest():
                     hashes[path] = sha256(change.after).hexdigest()
 
 
 def _was_changed(project: Project) -> bool:
     paths = [*project.present, *project.absent]
-    top = here()
+    top = get_current_directory()
     while top != "/":
-        record = read_record(locate_state(top, STATE))
-        known = {**dict.fromkeys(paths), **record[BEFORE]} if BEFORE in record else {}
-        known |= record.get(ORIGINAL, {})
+        record = read_record(locate_state(top, STATE_KIND))
+        known = {**dict.fromkeys(paths), **record[START_HASHES]} if START_HASHES in record else {}
+        known |= record.get(ORIGINAL_HASHES, {})
         if any(path in known and contains_path(top, path) and hash_file(path) != known[path] for path in paths):
             return True
         top = os.path.dirname(top)

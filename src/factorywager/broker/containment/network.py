@@ -11,15 +11,15 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
-from ...transports.network_sockets import MOST_PORTS, NetworkSockets
+from ...transports.network_sockets import MAX_PORTS, NetworkSockets
 from ...transports.redirection import NAME_SERVER
 from ...transports.system_cas import list_distribution_bundles
-from ..hosts import spell_host_command
+from ..hosts import format_host_command
 from .java_keystore import add_certificates, list_keystores
 from .mounts import Mounts
 
-_MOST_SHOWN: Final = 5
-_LONGEST_REPORT: Final = 1 << 16
+_MAX_SHOWN: Final = 5
+_MAX_REPORT_BYTES: Final = 1 << 16
 
 
 def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mounts: Mounts) -> list[str]:
@@ -58,18 +58,18 @@ def summarize_network(sockets: NetworkSockets, *, suggests_rules: bool = True) -
     if not sockets.is_redirected:
         warnings.append("only clients that use HTTPS_PROXY could reach the network: nftables is not available here")
     try:
-        report = json.loads(os.pread(sockets.report, _LONGEST_REPORT, 0).partition(b"\n")[0])
+        report = json.loads(os.pread(sockets.report, _MAX_REPORT_BYTES, 0).partition(b"\n")[0])
     except ValueError:  # nothing was reported
         return warnings
-    for server in report["blocked"][:_MOST_SHOWN]:
-        command = spell_host_command(server) if suggests_rules else ""
+    for server in report["blocked"][:_MAX_SHOWN]:
+        command = format_host_command(server) if suggests_rules else ""
         warnings.append(f"the sandbox blocked {server}" + (f"; to allow it, run: {command}" if command else ""))
-    if (count := len(report["blocked"]) - _MOST_SHOWN) > 0:
+    if (count := len(report["blocked"]) - _MAX_SHOWN) > 0:
         more = f"{'over ' if report['more'] else ''}{count} more host{'s' if count > 1 else ''}"
         warnings.append(f"the sandbox blocked {more}; run `fw rule list` to see them")
     warnings += [
         f"localhost:{port} was not forwarded: the port was in use in the sandbox, or `hosts` has more than "
-        f"{MOST_PORTS} local ports"
+        f"{MAX_PORTS} local ports"
         for port in report["closed"]
     ]
     return warnings

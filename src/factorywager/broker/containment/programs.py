@@ -18,10 +18,10 @@ from typing import Final
 
 from ...model.home import user_home
 from ...model.named_tuple import NamedTuple
-from ...project.location import here
-from ...transports.files.reading import read_found
+from ...project.location import get_current_directory
+from ...transports.files.reading import read_regular_file
 from ...transports.processes import IMPORT_PATH
-from .installations import Installations, is_project, list_companions, list_names, match_paths
+from .installations import InstallationFinder, is_project, list_companions, list_names, match_paths
 from .mounts import contains_path, list_private_directories
 from .redaction import has_secret
 from .system import SYSTEM_PREFIXES
@@ -31,9 +31,9 @@ _TOOLCHAINS: Final = ("JAVA_HOME", "GOROOT", "MAVEN_HOME", "GRADLE_HOME", "VIRTU
 _WINDOWS_DRIVE: Final = re.compile(
     r"/mnt/[a-z]/"
 )  # WSL adds these to PATH; they are slow, and all files are executable
-_MOST_LINKS: Final = 40  # see path_resolution(7)
-_LONGEST_SCRIPT: Final = 1 << 16
-_LAUNCHED: Final = (".js", ".mjs", ".cjs", ".py", ".pyz", ".rb", ".jar", ".phar")
+_MAX_SYMLINKS: Final = 40  # see path_resolution(7)
+_MAX_SCRIPT_BYTES: Final = 1 << 16
+_SCRIPT_SUFFIXES: Final = (".js", ".mjs", ".cjs", ".py", ".pyz", ".rb", ".jar", ".phar")
 _PATH_IN_SCRIPT: Final = re.compile(r"""["'](/[^"'$\n]+)["']|(?<![\w.}/-])(/[^\s"'$;:()`]+)""")
 _OWN_DIRECTORY: Final = re.compile(r"""\$\(dirname (?:-- )?"?\$0"?\)"?|\$\{0%/\*\}|\$\{?basedir\}?""")
 _HOME: Final = re.compile(r"""(?:\$HOME|\$\{HOME\}|(?<=[\s=])~)(?="?/)""")
@@ -52,7 +52,7 @@ class ResolvedPath(NamedTuple):
 
 def resolve_path(path: str) -> ResolvedPath:
     """Resolve a path as the kernel does.  A loop of links resolves to the null device."""
-    real, links, left = "", dict[str, str](), os.path.join(here(), path).split("/")[::-1]
+    real, links, left = "", dict[str, str](), os.path.join(get_current_directory(), path).split("/")[::-1]
     followed = 0
     while left:
         name = left.pop()
@@ -64,7 +64,7 @@ def resolve_path(path: str) -> ResolvedPath:
             except (OSError, ValueError):
                 real = f"{real}/{name}"
                 continue
-            if (followed := followed + 1) > _MOST_LINKS:
+            if (followed := followed + 1) > _MAX_SYMLINKS:
                 return ResolvedPath(os.devnull, {})
             real = "" if target.startswith("/") else real
             left += target.split("/")[::-1]
@@ -89,7 +89,7 @@ class ProgramSearch:
         self.links: dict[str, str] = {}
         self.commands: set[str] = set()
         self.withheld: dict[str, str] = {}
-        self.installations = Installations()
+        self.installations = InstallationFinder()
         self._writable = tuple(f"{each}/" for each in writable)
         self._private = tuple(f"{each}/" for each in list_private_directories())
         self._home = os.path.realpath(user_home() or "/")
@@ -105,7 +105,7 @@ class ProgramSearch:
         for directory in dict.fromkeys([*os.environ.get("PATH", "").split(":"), *toolchains, "/etc/alternatives"]):
             if directory.startswith("/") and not _WINDOWS_DRIVE.match(directory):
                 self.add_directory(directory)
-        for directory in dict.fromkeys([root, here(), *(each[:-1] for each in self._writable)]):
+        for directory in dict.fromkeys([root, get_current_directory(), *(each[:-1] for each in self._writable)]):
             for name in (".venv", "venv", "env"):
                 self._add_base_python(f"{directory}/{name}")
         self.add_companions()
@@ -163,23 +163,23 @@ class ProgramSearch:
                         break
                 self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
             return
-        if not (os.access(real, os.X_OK) or real.endswith(_LAUNCHED)):
+        if not (os.access(real, os.X_OK) or real.endswith(_SCRIPT_SUFFIXES)):
             return
         self.links |= found.links
         if real in self._seen:
             return
         self._seen.add(real)
         head = _read_start(real, 4)
-        text = os.fsdecode(_read_start(real, _LONGEST_SCRIPT)) if head.startswith(b"#!") else ""
+        text = os.fsdecode(_read_start(real, _MAX_SCRIPT_BYTES)) if head.startswith(b"#!") else ""
         self._add_installation(found, os.path.dirname(real))
         if not self.is_shared(real):
-            if not (text or head == b"\x7fELF" or real.endswith(_LAUNCHED) or is_chosen):
+            if not (text or head == b"\x7fELF" or real.endswith(_SCRIPT_SUFFIXES) or is_chosen):
                 return
             if not is_chosen and has_secret(text):
                 self.withheld[path] = "seems to contain a secret"
                 return
             self._share(found, [real])
-        for named in _list_started(text, path):
+        for named in _list_launched_programs(text, path):
             self.add_program(named, is_trusted=not self.is_in_project(real))
 
     def find_checkout(self, command: str) -> str | None:
@@ -214,7 +214,7 @@ class ProgramSearch:
         if file in self._seen:
             return
         self._seen.add(file)
-        if settings := os.fsdecode(_read_start(file, _LONGEST_SCRIPT)):
+        if settings := os.fsdecode(_read_start(file, _MAX_SCRIPT_BYTES)):
             homes = re.findall(r"(?m)^home *= *(/.*)", settings)  # `venv --copies` makes no link
             for path in (f"{environment}/bin/python", *(f"{home}/python3" for home in homes)):
                 self.add_program(path, is_trusted=False)
@@ -269,7 +269,7 @@ def _list_interpreters(line: str) -> list[str]:
     return words[:1]
 
 
-def _list_started(script: str, path: str) -> Iterator[str]:
+def _list_launched_programs(script: str, path: str) -> Iterator[str]:
     """Yield the paths of the programs that a script starts.  Those that it finds on PATH are added anyway."""
     first_line, _, body = script.partition("\n")
     interpreters = _list_interpreters(first_line)
@@ -278,7 +278,7 @@ def _list_started(script: str, path: str) -> Iterator[str]:
         return
     lines = [line for line in body.splitlines() if line.strip() and not line.lstrip().startswith("#")]
     for line in [*(each for each in lines if "exec" in each), *lines[-1:]]:
-        expanded = _OWN_DIRECTORY.sub(lambda _: os.path.dirname(os.path.join(here(), path)), line)
+        expanded = _OWN_DIRECTORY.sub(lambda _: os.path.dirname(os.path.join(get_current_directory(), path)), line)
         expanded = _HOME.sub(lambda _: user_home() or "", expanded)
         for quoted, bare in _PATH_IN_SCRIPT.findall(re.sub(r'(?<=\w)"/', "/", expanded)):
             yield quoted or bare
@@ -292,6 +292,6 @@ def _list_upward(path: str) -> Iterator[str]:
 
 def _read_start(path: str, size: int) -> bytes:
     try:
-        return read_found(path, size)
+        return read_regular_file(path, size)
     except OSError:
         return b""

@@ -9,11 +9,11 @@ from functools import partial
 from ...errors import FactoryWagerError, PlatformError
 from ...model.home import state_directory, user_home
 from . import manifests
-from .git.config import Config, Git, find_git, format_path, format_paths
+from .git.config import GitRunner, GitSettings, find_git, format_path, format_paths
 from .git.layout import find_repository, list_git_directories
-from .git.policy import Policy
-from .git.private_copy import PrivateCopy
-from .git.sweep import Sweep
+from .git.policy import GitConfigPolicy
+from .git.private_copy import PrivateGitCopy
+from .git.sweep import GitSweeper
 from .git.user_config import (
     read_settings,
     select_environment,
@@ -24,8 +24,8 @@ from .git.user_config import (
 from .git.worktrees import keep_worktrees, show_worktrees
 from .mounts import Mounts, contains_path
 from .state import SharedState
-from .storage import Storage
-from .tree import Tree, scan_tree
+from .storage import SandboxStorage
+from .tree import ScannedTree, scan_tree
 from .untrusted import list_names
 
 
@@ -43,16 +43,16 @@ class Workspace:
         self._mounts, self._files = mounts, files
         self._home = os.path.normpath(user_home() or "/")
         program = find_git(root)
-        self._git = None if program is None else Git(program)
+        self._git = None if program is None else GitRunner(program)
         self._repository = self._git and find_repository(self._git, root, os.path.realpath(self._home))
         if self._repository and self._repository.top != root and self._is_ignored(root):
             self._repository = None
         self._root, self._top = root, self._repository.top if self._repository else root
-        self._storage = Storage(self._top, "contain")
-        self._state = SharedState(self._top, manifests.STATE)
+        self._storage = SandboxStorage(self._top, "contain")
+        self._state = SharedState(self._top, manifests.STATE_KIND)
         self._roots = [self._top]
-        self._copies: list[PrivateCopy] = []
-        self._user_settings: Config = {}
+        self._copies: list[PrivateGitCopy] = []
+        self._user_settings: GitSettings = {}
         self._warnings: list[str] = []
         self.hidden: list[str] = []
         self._is_started = False
@@ -81,7 +81,7 @@ class Workspace:
                 mounts.pin_link(f"{path}/.git")
         candidates = [each for path in shared for each in (path, f"{path}/.git") if "HEAD" in list_names(each)]
         self._roots += sorted({each for each in candidates if not contains_path(self._top, each)})
-        self._policy = Policy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])
+        self._policy = GitConfigPolicy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])
         try:
             with self._state.update(running=True):
                 self._is_started = True
@@ -136,7 +136,7 @@ class Workspace:
             found = [each for path in tops if path for each in list_git_directories(path)]
             git_directories = [each for each in dict.fromkeys(found) if self._mounts.is_writable(each)]
             for directory in git_directories:
-                self._copies.append(PrivateCopy(git, self._policy, directory))
+                self._copies.append(PrivateGitCopy(git, self._policy, directory))
                 self._warnings += self._copies[-1].attach(self._mounts)
                 self._warnings += keep_worktrees(self._storage, directory)[1]
                 show_worktrees(self._mounts, directory)
@@ -149,30 +149,32 @@ class Workspace:
             watched += included
             if self._root != self._top:
                 self._hide_dotenv_files(git)
-        record["git"] = Sweep(git, self._policy).take_snapshot(tree, git_directories)
+        record["git"] = GitSweeper(git, self._policy).take_snapshot(tree, git_directories)
         record["unreadable"] = tree.unreadable
-        record[manifests.BEFORE] = self._hash_files([*record.get(manifests.BEFORE, ()), *watched])
+        record[manifests.START_HASHES] = self._hash_files([*record.get(manifests.START_HASHES, ()), *watched])
 
     def _end(self) -> list[str]:
         with self._state.update(running=False) as is_last:
             warnings = [*self._check_changes(scan_tree(self._roots)), *self._sync_user_config()]
             if is_last:
-                for name in (manifests.BEFORE, "git"):
+                for name in (manifests.START_HASHES, "git"):
                     self._state.record.pop(name, None)
             return warnings
 
-    def _check_changes(self, tree: Tree) -> list[str]:
+    def _check_changes(self, tree: ScannedTree) -> list[str]:
         """Compare the project with the record of its start, if there is one."""
         record = self._state.record
-        if manifests.BEFORE not in record:
+        if manifests.START_HASHES not in record:
             return []
-        warnings = [*Sweep(self._git, self._policy).disable_changes(tree, record["git"])]
+        warnings = [*GitSweeper(self._git, self._policy).disable_changes(tree, record["git"])]
         for path in sorted({*tree.unreadable} - {*record["unreadable"]}):
             warnings.append(f"cannot check {format_path(path)} for git hooks, because the sandbox made it unreadable")
-        before = record[manifests.BEFORE]
-        now = record[manifests.BEFORE] = self._hash_files([*before, *tree.manifests])
+        before = record[manifests.START_HASHES]
+        now = record[manifests.START_HASHES] = self._hash_files([*before, *tree.manifests])
         changed = sorted(path for path in now if now[path] != before.get(path))
-        record[manifests.ORIGINAL] = {path: before.get(path) for path in changed} | record.get(manifests.ORIGINAL, {})
+        record[manifests.ORIGINAL_HASHES] = {path: before.get(path) for path in changed} | record.get(
+            manifests.ORIGINAL_HASHES, {}
+        )
         # A worktree that is added or removed inside the project has copies of the same files.
         unchanged = {(os.path.basename(path), now[path]) for path in now if path not in changed}
         changed = [
@@ -231,7 +233,7 @@ class Workspace:
         assert self._git is not None
         return self._git.run("check-ignore", "-q", root, directory=root, environment=select_environment()).status == 0
 
-    def _hide_dotenv_files(self, git: Git) -> None:
+    def _hide_dotenv_files(self, git: GitRunner) -> None:
         """Hide the untracked .env files of the repository's other projects."""
         words = ("ls-files", "-z", "--others", "--", ":(glob)**/.env*")
         listed = git.run(*words, directory=self._top, environment=select_environment()).output

@@ -44,17 +44,17 @@ def redact_requirements(text: str) -> str:
 
 def has_secret(script: str) -> bool:
     """Whether a script seems to contain a credential."""
-    from ...detection.tokens import known
+    from ...detection.tokens import identify_token
 
-    if known(script) is not None or re.search(r"://[^\s/:@$]+:[^\s/@${]+@", script):
+    if identify_token(script) is not None or re.search(r"://[^\s/:@$]+:[^\s/@${]+@", script):
         return True
     return any(_SECRET_KEY.search(key) and _is_suspect(key, value) for key, value in _ASSIGNMENT.findall(script))
 
 
 def _is_suspect(key: str, value: str) -> bool:
-    from ...formats.classification import suspect
+    from ...formats.classification import find_suspicion
 
-    return suspect(key, value) is not None
+    return find_suspicion(key, value) is not None
 
 
 def _redact_text(key: str, value: str) -> str | None:

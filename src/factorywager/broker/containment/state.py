@@ -20,7 +20,7 @@ from .untrusted import read_file, write_file
 
 FORMAT: Final = StoredFormat("a sandbox's record", 1)
 
-_WAIT: Final = 60.0  # seconds for which another sandbox may be starting or ending
+_LOCK_TIMEOUT: Final = 60.0  # seconds for which another sandbox may be starting or ending
 
 
 def locate_state(path: str, kind: str) -> str:
@@ -42,7 +42,7 @@ def read_record(directory: str) -> dict[str, Any]:
     path = f"{directory}/record.json"
     try:
         record: dict[str, Any] = json.loads(read_file(path) or b"{}")
-        FORMAT.checked(record.get("format"))
+        FORMAT.check_version(record.get("format"))
     except (ValueError, AttributeError):
         raise CorruptError(f"{path} is damaged", hint="remove it; the sandbox's files are kept") from None
     return record
@@ -70,7 +70,7 @@ class SharedState:
         """
         lock = self._open("lock")
         try:
-            limit = time.monotonic() + _WAIT
+            limit = time.monotonic() + _LOCK_TIMEOUT
             while not _lock(lock, "EX"):
                 if time.monotonic() > limit:
                     raise PlatformError(

@@ -1,4 +1,4 @@
-"""`Storage`: keeps what a sandboxed command writes outside the project.
+"""`SandboxStorage`: keeps what a sandboxed command writes outside the project.
 
 The home directory, the project's parent directory and the temporary directories are private directories on disk, one
 set for each project. Every other path that is not shared is read-only, so a write there fails.
@@ -15,7 +15,7 @@ from typing import Final
 
 from ...model.digests import sha256
 from ...model.home import user_home
-from ...transports.files.writing import write_over
+from ...transports.files.writing import write_atomically
 from . import untrusted
 from .mounts import contains_path
 from .state import SharedState
@@ -23,7 +23,7 @@ from .tree import scan_tree
 
 _TEMPORARY: Final = ("/tmp", "/var/tmp")  # noqa: S108 - the sandbox's own
 # The number of arguments of bubblewrap's options; the last argument is the destination.
-_MOUNTS: Final = {
+_MOUNT_ARGUMENT_COUNTS: Final = {
     **dict.fromkeys(("--proc", "--dev", "--tmpfs", "--dir"), 1),
     **dict.fromkeys(("--bind", "--bind-try", "--ro-bind", "--ro-bind-try", "--symlink"), 2),
     **dict.fromkeys(("--dev-bind", "--dev-bind-try", "--file", "--bind-data", "--ro-bind-data"), 2),
@@ -37,10 +37,10 @@ _UNREPORTED: Final = (  # noqa: SIM905 - one name per line would fill a page
     ".conda/environments.txt .conda/pkgs .mamba/pkgs .local/share/mamba/pkgs .local/share/uv/tools/.gitignore "
     ".local/share/uv/tools/.lock .yarn/bin"
 ).split()
-_MOST_NAMED: Final = 5  # paths in one note
+_MAX_LISTED_PATHS: Final = 5  # paths in one note
 
 
-class Storage:
+class SandboxStorage:
     """The private directories of one project's sandboxes.
 
     Args:
@@ -51,8 +51,8 @@ class Storage:
     def __init__(self, root: str, kind: str) -> None:
         self._state = SharedState(root, kind)
         self._home = os.path.normpath(user_home() or "/")
-        self._lasting = {self._home, os.path.dirname(root)} - {"/", *_TEMPORARY}
-        every = {*self._lasting, *_TEMPORARY}
+        self._persistent = {self._home, os.path.dirname(root)} - {"/", *_TEMPORARY}
+        every = {*self._persistent, *_TEMPORARY}
         self._places = sorted(each for each in every if not any(contains_path(top, each) for top in every - {each}))
         self._is_attached = False
         self._offers_move = kind != "install"  # what an install script writes there may be an attack
@@ -71,7 +71,7 @@ class Storage:
                 self._remove_mount_points()
             self._is_attached = True
             words = []
-            for path in sorted({*self._places, *self._lasting}):
+            for path in sorted({*self._places, *self._persistent}):
                 self._make_mount_point(path, "directory")
             for path in self._places:
                 words += ["--bind", self.locate(path), path]
@@ -106,15 +106,15 @@ class Storage:
             if is_last:
                 self._remove_mount_points()
                 for path in _TEMPORARY:
-                    self._empty_directory(path, {*self._lasting, *worktrees, *temporary})
+                    self._empty_directory(path, {*self._persistent, *worktrees, *temporary})
         if not new:
             return []
         notes = [
             f"{path} was written in the sandbox and exists only there"
             + (f"; to move it out, run: {self.format_move(path)}" if self._offers_move else "")
-            for path in new[:_MOST_NAMED]
+            for path in new[:_MAX_LISTED_PATHS]
         ]
-        if more := new[_MOST_NAMED:]:
+        if more := new[_MAX_LISTED_PATHS:]:
             notes.append(f"{len(more)} more new {'path is' if len(more) == 1 else 'paths are'} in {self.locate('')}")
         return notes
 
@@ -206,7 +206,7 @@ class Storage:
             stored = self.locate(path)
             data, outside = untrusted.read_file(stored), _hash(untrusted.read_file(path))
             if data is not None and _hash(data) != original == outside:
-                write_over(path, data, stat.S_IMODE(untrusted.read_mode(path)))
+                write_atomically(path, data, stat.S_IMODE(untrusted.read_mode(path)))
                 copies[path] = _hash(data)
             if is_last:
                 if _hash(data) in (copies.pop(path), outside):
@@ -220,7 +220,7 @@ class Storage:
         record = self._state.record
         skipped = {*(f"{self._home}/{name}" for name in _UNREPORTED), *record["copies"]}
         below = {*skipped, *record["mount points"], *worktrees}
-        found, pending = set(), [*self._lasting]
+        found, pending = set(), [*self._persistent]
         while pending:
             directory = pending.pop()
             for name in untrusted.list_names(self.locate(directory)):
@@ -261,7 +261,7 @@ class Storage:
 def _split_mounts(arguments: Sequence[str]) -> Iterator[Sequence[str]]:
     start = 0
     while start < len(arguments):
-        end = start + 1 + _MOUNTS[arguments[start]]
+        end = start + 1 + _MOUNT_ARGUMENT_COUNTS[arguments[start]]
         yield arguments[start:end]
         start = end
 

@@ -10,7 +10,7 @@ from .installations import match_paths
 
 SYSTEM_DIRECTORIES: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
 SYSTEM_PREFIXES: Final = (*(f"{each}/" for each in SYSTEM_DIRECTORIES), "/etc/alternatives/")
-_OWN_FILES: Final = ("--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp")  # noqa: S108 - the command's own
+_PRIVATE_MOUNTS: Final = ("--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp")  # noqa: S108 - the command's own
 # Programs need these to find libraries, users, the time zone and CAs. None holds a key.
 _CONFIGURATION: Final = (
     "alternatives",
@@ -36,7 +36,7 @@ _CONFIGURATION: Final = (
 )
 # What the distribution's languages and tools load from /etc.  Files that may hold a password are left out, such as
 # Java's jmxremote.password; `tool_settings` provides redacted copies of others.
-_OF_TOOLS: Final = (
+_TOOL_CONFIGURATION: Final = (
     "java*/*.properties java*/*.cfg java*/jfr java*/security java/java-* java/*.conf "
     "maven/m2.conf maven/logging maven/toolchains.xml m2.conf ant.conf "
     "php/*/cli php/*/mods-available php.ini php.d php/php.ini php/conf.d python3* perl R "
@@ -52,7 +52,7 @@ def is_system_path(path: str) -> bool:
 
 def list_tool_files() -> list[str]:
     """Return what the distribution's tools need outside /usr."""
-    return [*match_paths("/etc", _OF_TOOLS), *match_paths("/var/lib", "gems")]
+    return [*match_paths("/etc", _TOOL_CONFIGURATION), *match_paths("/var/lib", "gems")]
 
 
 def list_system_mounts() -> list[str]:
@@ -65,4 +65,4 @@ def list_system_mounts() -> list[str]:
             words += ["--ro-bind", path, path]
     for name in _CONFIGURATION:
         words += ["--ro-bind-try", f"/etc/{name}", f"/etc/{name}"]
-    return [*words, *_OWN_FILES, "--dir", SANDBOX_MARK]
+    return [*words, *_PRIVATE_MOUNTS, "--dir", SANDBOX_MARK]

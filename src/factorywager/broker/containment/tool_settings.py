@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from ...model.home import user_home
-from ...transports.files.reading import read_found
+from ...transports.files.reading import read_regular_file
 from .installations import expand_path, list_settings_below, match_paths
 from .mounts import Mounts, contains_path, list_private_directories
 from .programs import ProgramSearch, resolve_path
@@ -31,13 +31,13 @@ _SETTINGS: Final = (
     ("MISE_GLOBAL_CONFIG_FILE", "", ""),
     ("", "/etc", "pip.conf xdg/pip/pip.conf uv/uv.toml maven/settings.xml gemrc"),
 )
-_OF_INSTALLATIONS: Final = "etc/npmrc pip.conf .condarc conf/settings.xml"
+_INSTALLATION_SETTINGS: Final = "etc/npmrc pip.conf .condarc conf/settings.xml"
 # Version managers look for these in the project's parent directories too.
 _VERSION_FILES: Final = (
     ".tool-versions .python-version .node-version .nvmrc .ruby-version .java-version .go-version rust-toolchain "
     "rust-toolchain.toml mise.toml .mise.toml"
 )
-_LONGEST: Final = 1 << 20
+_MAX_FILE_BYTES: Final = 1 << 20
 # The options of pip and uv that name local files or directories.  pip fails if such a file is missing.
 _INPUT: Final = r"(?:build[-_])?constraint|requirement|override|find[-_]links"
 
@@ -60,7 +60,7 @@ def copy_settings(mounts: Mounts, search: ProgramSearch, root: str, *, with_inpu
         if (mount := mounts.find_mount(place)) is not None and (mount not in search.paths or place != found.real):
             return ""  # the user shares the file itself
         try:
-            text = os.fsdecode(read_found(found.real, _LONGEST))
+            text = os.fsdecode(read_regular_file(found.real, _MAX_FILE_BYTES))
         except OSError:
             return ""  # the tool cannot read it either
         copies[place] = os.fsencode(redact(text))
@@ -97,7 +97,7 @@ def _list_settings(search: ProgramSearch, root: str) -> Iterator[str]:
         if path := expand_path(default, variable):
             yield from [os.path.join(path, name) for name in names.split()] or [path]
     for installation in sorted(search.installations.roots):
-        yield from match_paths(installation, _OF_INSTALLATIONS)
+        yield from match_paths(installation, _INSTALLATION_SETTINGS)
     for directory in sorted(search.paths):
         yield from list_settings_below(directory)
     parents = [expand_path("~/")]

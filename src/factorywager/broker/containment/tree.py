@@ -11,7 +11,7 @@ from typing import NamedTuple
 from ...project.location import PYPROJECT
 
 
-class Tree(NamedTuple):
+class ScannedTree(NamedTuple):
     """The result of `scan_tree`.
 
     Attributes:
@@ -27,11 +27,11 @@ class Tree(NamedTuple):
     unreadable: list[str]
 
 
-def scan_tree(roots: Iterable[str]) -> Tree:
+def scan_tree(roots: Iterable[str]) -> ScannedTree:
     """Search directories without following links."""
     if sys.platform != "linux":
         raise NotImplementedError
-    tree, pending = Tree(set(), [], [], []), [*roots]
+    tree, pending = ScannedTree(set(), [], [], []), [*roots]
     while pending:
         directory = pending.pop()
         try:

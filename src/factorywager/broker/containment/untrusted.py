@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-ASIDE: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
-LONGEST: Final = 64 << 20  # bytes of a file that is read
+ASIDE_SUFFIX: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
+MAX_FILE_BYTES: Final = 64 << 20  # bytes of a file that is read
 
 
 @contextmanager
@@ -64,14 +64,14 @@ def read_mode(path: str) -> int:
 
 
 def read_file(path: str) -> bytes | None:
-    """Return the contents, or ``None`` unless this is a readable regular file of at most `LONGEST` bytes."""
+    """Return the contents, or ``None`` unless this is a readable regular file of at most `MAX_FILE_BYTES` bytes."""
     if sys.platform != "linux":
         raise NotImplementedError
     with suppress(OSError), open_parent(path) as (directory, name):
         descriptor = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=directory)
         try:
             found = os.fstat(descriptor)
-            if stat.S_ISREG(found.st_mode) and found.st_size <= LONGEST:
+            if stat.S_ISREG(found.st_mode) and found.st_size <= MAX_FILE_BYTES:
                 return os.read(descriptor, found.st_size)
         finally:
             os.close(descriptor)
@@ -101,11 +101,11 @@ def write_file(path: str, data: bytes, mode: int = 0o600) -> None:
 
 
 def move_aside(path: str) -> str:
-    """Rename a file to an unused name that ends with `ASIDE`, and return its new path."""
-    number, aside = 1, path + ASIDE
+    """Rename a file to an unused name that ends with `ASIDE_SUFFIX`, and return its new path."""
+    number, aside = 1, path + ASIDE_SUFFIX
     while read_mode(aside):
         number += 1
-        aside = f"{path}.{number}{ASIDE}"
+        aside = f"{path}.{number}{ASIDE_SUFFIX}"
     with open_parent(path) as (directory, name):
         os.rename(name, os.path.basename(aside), src_dir_fd=directory, dst_dir_fd=directory)
     return aside

@@ -7,12 +7,12 @@ import re
 from typing import Any, Final
 
 from ...tools.integrations import cargo
-from .registries import Registries, Server, has_secret_name, parse_server, remove_logins
+from .registries import Registries, RegistryServer, has_secret_name, parse_server, remove_logins
 from .toml_settings import read_user_toml, write_toml
-from .workspace import dig, read_toml
+from .workspace import get_nested, read_toml
 
 # These lead to files and programs outside the sandbox.
-_OUTSIDE: Final = (
+_EXCLUDED_SETTINGS: Final = (
     ("build", "target-dir"),
     ("build", "build-dir"),
     ("build", "rustc-wrapper"),
@@ -20,27 +20,34 @@ _OUTSIDE: Final = (
     ("http", "proxy"),
     ("install", "root"),
 )
-_OUTSIDE_VARIABLES: Final = ("CARGO_HOME", "CARGO_TARGET_DIR")
+_EXCLUDED_VARIABLES: Final = ("CARGO_HOME", "CARGO_TARGET_DIR")
 
 
-def load_cargo_settings(registries: Registries, root: str) -> set[Server]:
+def load_cargo_settings(registries: Registries, root: str) -> set[RegistryServer]:
     """Give the command the user's settings, and return the servers of their git indexes."""
     environment = registries.environment
     paths = cargo.paths(environment, registries.home, os.path.exists)
     config, credentials = (read_user_toml(registries, path) for path in paths)
-    if authority := dig(config, "http", "cainfo"):
-        registries.add_authority(str(authority), registries.home)
-    registries.proxy = registries.proxy or environment.get("CARGO_HTTP_PROXY") or dig(config, "http", "proxy") or ""
-    for table, key in _OUTSIDE:
+    if authority := get_nested(config, "http", "cainfo"):
+        registries.add_ca_file(str(authority), registries.home)
+    registries.proxy = (
+        registries.proxy or environment.get("CARGO_HTTP_PROXY") or get_nested(config, "http", "proxy") or ""
+    )
+    for table, key in _EXCLUDED_SETTINGS:
         if isinstance(config.get(table), dict):
             config[table].pop(key, None)
-    outside = {*_OUTSIDE_VARIABLES, *(f"CARGO_{table}_{_spell_variable(key)}" for table, key in _OUTSIDE)}
+    outside = {*_EXCLUDED_VARIABLES, *(f"CARGO_{table}_{_to_variable_name(key)}" for table, key in _EXCLUDED_SETTINGS)}
     for name, value in environment.items():
         if name.startswith("CARGO_") and name not in map(str.upper, outside) and not has_secret_name(name):
-            registries.variables[name] = registries.adopt(value) if name.endswith("_INDEX") else remove_logins(value)
+            registries.variables[name] = (
+                registries.trust_and_conceal(value) if name.endswith("_INDEX") else remove_logins(value)
+            )
     if config:
         registries.home_files[f".cargo/{os.path.basename(paths[0])}"] = write_toml(
-            config, lambda key, text: registries.adopt(text) if key in ("index", "registry") else remove_logins(text)
+            config,
+            lambda key, text: (
+                registries.trust_and_conceal(text) if key in ("index", "registry") else remove_logins(text)
+            ),
         )
     registries.variables["CARGO_REGISTRY_GLOBAL_CREDENTIAL_PROVIDERS"] = "cargo:token"
     project = read_toml(f"{root}/.cargo/config.toml")
@@ -63,14 +70,14 @@ def load_cargo_settings(registries: Registries, root: str) -> set[Server]:
     return {server for server in of_git if server in registries.servers and server is not None}
 
 
-def _spell_variable(name: str) -> str:
+def _to_variable_name(name: str) -> str:
     return name.upper().replace("-", "_")
 
 
 def _list_by_name(config: dict[str, Any], key: str) -> dict[str, str]:
     tables = config.get("registries")
     named = tables.items() if isinstance(tables, dict) else ()
-    return {_spell_variable(name): str(value) for name, table in named if (value := dig(table, key))}
+    return {_to_variable_name(name): str(value) for name, table in named if (value := get_nested(table, key))}
 
 
 def _match_variables(registries: Registries, key: str) -> list[re.Match[str]]:

@@ -12,7 +12,7 @@ from typing import Final
 from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
 from ...project.dotenv.file_names import is_dotenv_name, is_example
-from ...project.location import LOCAL, NAME, PYPROJECT
+from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..containment.git.committed import compare_with_head
 from ..containment.git.config import format_paths
 from ..containment.mounts import contains_path
@@ -21,8 +21,8 @@ from .registries import Registries, remove_logins
 from .workspace import read_text
 
 # The package manager replaces these, which it cannot do with a mount in them.
-_INSTALLED: Final = frozenset({"node_modules", "site-packages", "__pycache__", ".pnpm-store"})
-_CODE: Final = (".js", ".cjs", ".mjs", ".ts", ".mts", ".cts", ".py", ".php", ".rb", ".go", ".md")
+_PACKAGE_DIRECTORIES: Final = frozenset({"node_modules", "site-packages", "__pycache__", ".pnpm-store"})
+_SOURCE_SUFFIXES: Final = (".js", ".cjs", ".mjs", ".ts", ".mts", ".cts", ".py", ".php", ".rb", ".go", ".md")
 _HIDDEN_NAMES: Final = frozenset(
     [".flaskenv", ".git-credentials", ".mcp.json", ".netrc", ".pypirc", "mcp.json", "mcp_config.json", "opencode.json",
     "opencode.jsonc"]
@@ -42,15 +42,15 @@ _TOKEN: Final = re.compile(
 )
 _GIT_SECRET: Final = re.compile(r"(?im)^[ \t]*(?:[#;].*|(?:extraheader|helper|\w*(?:token|pass\w*|secret))[ \t]*=.*)$")
 # The command has neither the variables nor the proxy that such settings name.
-_NEEDS_COVER: Final = re.compile(r"(?i)\$|proxy")
+_NEEDS_MASK: Final = re.compile(r"(?i)\$|proxy")
 # Other programs run these without being asked.
-_READ_ONLY: Final = frozenset({NAME, LOCAL, "factorywager.team", ".git", ".husky", ".githooks"})
+_READ_ONLY: Final = frozenset({MANIFEST_NAME, LOCAL_MANIFEST_NAME, "factorywager.team", ".git", ".husky", ".githooks"})
 _NAMES: Final = frozenset(
     [*_HIDDEN_NAMES, *_SETTINGS, *_READ_ONLY, *map(os.path.basename, _HIDDEN_PATHS), PYPROJECT, "config"]
 )
 
 
-class Covers(NamedTuple):
+class MaskedFiles(NamedTuple):
     """The project files that are hidden, redacted or read-only during an install.
 
     Attributes:
@@ -78,21 +78,21 @@ class Covers(NamedTuple):
         return [f"these files are {text}: {format_paths(sorted({*paths}))}" for text, paths in kinds.items() if paths]
 
 
-def find_covers(root: str, others: Sequence[str], registries: Registries) -> Covers:
+def find_masked_files(root: str, others: Sequence[str], registries: Registries) -> MaskedFiles:
     """Search a project and the other directories that the command sees.  No link is followed out of them."""
-    covers = Covers({}, [*filter(None, [find_hooks_directory(root)])], [], [], [], [])
+    covers = MaskedFiles({}, [*filter(None, [find_hooks_directory(root)])], [], [], [], [])
     for directory in map(os.path.realpath, others):
-        _cover_directory(directory, covers, registries)
-    _cover_directory(root, covers, registries)
-    _uncover_committed(root, covers, os.path.realpath(registries.home))
+        _mask_directory(directory, covers, registries)
+    _mask_directory(root, covers, registries)
+    _unmask_committed(root, covers, os.path.realpath(registries.home))
     return covers
 
 
-def _uncover_committed(root: str, covers: Covers, home: str) -> None:
+def _unmask_committed(root: str, covers: MaskedFiles, home: str) -> None:
     """Show the files that equal their committed versions.  Builds need them, and take their version from git."""
     files = [path for path in covers.replaced if contains_path(root, path) and "/.git/" not in path]
     for path, is_same in compare_with_head(files, root, home).items():
-        if is_same and _has_settings(os.path.basename(path), path) and _NEEDS_COVER.search(read_text(path)):
+        if is_same and _has_settings(os.path.basename(path), path) and _NEEDS_MASK.search(read_text(path)):
             covers.modified.append(path)
         elif is_same:
             del covers.replaced[path]
@@ -100,7 +100,7 @@ def _uncover_committed(root: str, covers: Covers, home: str) -> None:
     covers.dotenv_files[:] = [path for path in covers.dotenv_files if path in covers.replaced and read_text(path)]
 
 
-def _cover_directory(root: str, covers: Covers, registries: Registries) -> None:
+def _mask_directory(root: str, covers: MaskedFiles, registries: Registries) -> None:
     entries = [*_walk(root)]
     covers.packages.extend(entry.path for entry in entries if entry.name == "package.json")
     for entry in entries:
@@ -128,10 +128,10 @@ def _cover_directory(root: str, covers: Covers, registries: Registries) -> None:
             text = read_text(real)
             if (concealed := _conceal(path, text, registries)) != text:
                 covers.replaced.setdefault(real, concealed)
-    _cover_hard_links(entries, covers)
+    _mask_hard_links(entries, covers)
 
 
-def _cover_hard_links(entries: Sequence[os.DirEntry[str]], covers: Covers) -> None:
+def _mask_hard_links(entries: Sequence[os.DirEntry[str]], covers: MaskedFiles) -> None:
     linked = {found.st_ino: text for path, text in covers.replaced.items() if (found := os.lstat(path)).st_nlink > 1}
     if linked:
         covers.replaced.update({each.path: linked[each.inode()] for each in entries if each.inode() in linked})
@@ -164,7 +164,7 @@ def _walk(root: str) -> Iterator[os.DirEntry[str]]:
             entry.path
             for entry in entries
             if entry.is_dir(follow_symlinks=False)
-            and entry.name not in _INSTALLED
+            and entry.name not in _PACKAGE_DIRECTORIES
             and not entry.path.endswith("/.git/objects")
         ]
 
@@ -182,7 +182,9 @@ def _is_dotenv(name: str) -> bool:
     lower = name.lower()
     if "env" not in lower and not lower.startswith(".dev.vars"):
         return False
-    return (is_dotenv_name(name) or (lower.startswith(".env") and not lower.endswith(_CODE))) and not is_example(name)
+    return (
+        is_dotenv_name(name) or (lower.startswith(".env") and not lower.endswith(_SOURCE_SUFFIXES))
+    ) and not is_example(name)
 
 
 def _has_settings(name: str, path: str) -> bool:

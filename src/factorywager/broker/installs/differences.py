@@ -12,22 +12,24 @@ from ..containment.installations import expand_path
 from ..containment.mounts import contains_path
 from ..containment.untrusted import list_names
 from .covers import find_hooks_directory
-from .installation import Installation
-from .installers import NODE, OUTSIDE_SOURCE_HINT, PYTHON, name_installer
-from .workspace import dig, has_member, read_json, read_text, read_toml
+from .installation import InstallTarget
+from .installers import NODE, OUTSIDE_SOURCE_HINT, PYTHON, identify_installer
+from .workspace import get_nested, has_member, read_json, read_text, read_toml
 
-LIMITS: Final = '"What does not work" in docs/guides/sandbox.md'
+LIMITS_DOC: Final = '"What does not work" in docs/guides/sandbox.md'
 
 _DEPENDENCIES: Final = ("dependencies", "devDependencies", "optionalDependencies", "overrides", "resolutions")
 _LOCAL_PATH: Final = re.compile(r"(?:file|link|portal):(?://)?([^\0]+)|((?:\.\.?|~)?/[^\0]*|\.\.)")
-_INSTALLING: Final = frozenset(
+_INSTALL_COMMANDS: Final = frozenset(
     {"add", "ci", "dedupe", "i", "install", "remove", "uninstall", "up", "update", "upgrade"}
 )
 _HOOK_INSTALLERS: Final = ("husky", "lefthook", "simple-git-hooks")
 _OFF: Final = ("0", "false", "no", "off")
 
 
-def check_differences(installation: Installation, packages: Sequence[str], environment: Mapping[str, str]) -> list[str]:
+def check_differences(
+    installation: InstallTarget, packages: Sequence[str], environment: Mapping[str, str]
+) -> list[str]:
     """Return warnings about what would go wrong if the command installs packages.
 
     Args:
@@ -37,11 +39,11 @@ def check_differences(installation: Installation, packages: Sequence[str], envir
         ArgumentValueError: it would go wrong, and the command is an install.
     """
     root, ecosystems = installation.root, installation.ecosystems
-    installer, words = name_installer(installation.command)
+    installer, words = identify_installer(installation.command)
     plain = [word for word in words if not word.startswith("-")]
     problems: list[tuple[bool, str, str]] = []
     if NODE in ecosystems:
-        is_install = bool(_INSTALLING.intersection(plain[:2])) or (installer == "yarn" and not plain)
+        is_install = bool(_INSTALL_COMMANDS.intersection(plain[:2])) or (installer == "yarn" and not plain)
         problems += [
             (is_install and not installation.is_generic, text, OUTSIDE_SOURCE_HINT)
             for text in _find_outside_dependencies(root, packages)
@@ -69,7 +71,7 @@ def list_skipped_hooks(root: str) -> list[str]:
         return []
     text = read_text(f"{root}/package.json")
     return [
-        f"{tool} cannot install its git hooks in the sandbox; see {LIMITS}"
+        f"{tool} cannot install its git hooks in the sandbox; see {LIMITS_DOC}"
         for tool in _HOOK_INSTALLERS
         if f'"{tool}"' in text
     ]
@@ -79,7 +81,7 @@ def _find_outside_dependencies(root: str, packages: Sequence[str]) -> Iterator[s
     """npm would link to such a package, write an incomplete lock file, and report success."""
     for file in packages:
         directory, document = os.path.dirname(file), read_json(file)
-        tables = [table for key in _DEPENDENCIES if isinstance(table := dig(document, key), dict)]
+        tables = [table for key in _DEPENDENCIES if isinstance(table := get_nested(document, key), dict)]
         for value in (value for table in tables for value in table.values() if isinstance(value, str)):
             if found := _LOCAL_PATH.fullmatch(value):
                 path = os.path.realpath(os.path.join(directory, os.path.expanduser(found[1] or found[2])))
@@ -98,6 +100,6 @@ def _find_outside_environments(root: str, environment: Mapping[str, str]) -> Ite
             yield tool, f"set {name}=1 for this project, or activate a virtual environment"
     if variables["poetry"] not in environment:
         own = os.path.realpath(f"{expand_path('$XDG_CONFIG_HOME/pypoetry', 'POETRY_CONFIG_DIR')}/config.toml")
-        values = (dig(read_toml(path), "virtualenvs", "in-project") for path in (f"{root}/poetry.toml", own))
+        values = (get_nested(read_toml(path), "virtualenvs", "in-project") for path in (f"{root}/poetry.toml", own))
         if next((value for value in values if value is not None), None) is False:
             yield "poetry", "run `poetry config --local virtualenvs.in-project true`, or activate a virtual environment"

@@ -14,26 +14,26 @@ from typing import Any, Final
 import h11
 
 from ...project.manifest.requests import AllowedRequest
-from ..credential import Credential
-from ..exchange import Admitted, Request
-from ..forwarding import Peer
-from ..hosts import HTTP, LOOPBACK_NAMES, HostPolicy, is_listed, name_server
-from ..plain_http import PlainForwarding
+from ..credential import BrokerCredential
+from ..exchange import AdmittedRequest, ClientRequest
+from ..forwarding import HttpPeer
+from ..hosts import HTTP, LOOPBACK_NAMES, HostPolicy, format_server, is_listed
+from ..plain_http import PlainHttpForwarder
 from ..proxy import Broker, accept_tunnel, parse_proxy_request
-from ..refusal import Refusal
-from ..routes import Routes
+from ..refusal import Rejection
+from ..routes import Connector
 from ..streams import Stream
-from ..values import Values
+from ..values import CredentialInjector
 
 _FETCH: Final = "/**/git-upload-pack"
-_MOST_REPORTED: Final = 5
+_MAX_REPORTED: Final = 5
 _AUDIT: Final = re.compile(r"/-/npm/v1/security/(?:advisories/bulk|audits|audits/quick)\Z")
 _PLAIN_REQUEST: Final = re.compile(rb"[A-Z]+ http://")
 # Some servers take the method from these.
 _OVERRIDES: Final = frozenset({b"x-http-method", b"x-http-method-override", b"x-method-override"})
 
 
-class Downloads(HostPolicy):
+class DownloadPolicy(HostPolicy):
     """The credentials of an install, and the servers that it may reach: public ones, and the user's registries.
 
     Args:
@@ -46,9 +46,9 @@ class Downloads(HostPolicy):
     def __init__(self, handed: Mapping[str, Any], report: int | None) -> None:
         self._hosts, self._report = handed["hosts"], report
         self._blocked: list[str] = []
-        self._trusted = {(_spell_host(host), port) for host, port in handed["servers"]}
+        self._trusted = {(_normalize_host(host), port) for host, port in handed["servers"]}
         self._credentials = [
-            Credential(
+            BrokerCredential(
                 f"the credentials for {servers[0][0]}",
                 placeholder,
                 value.encode("utf-8", "surrogateescape"),
@@ -66,34 +66,34 @@ class Downloads(HostPolicy):
         self.plain = {(host, port) for host, port in handed["plain"]} & with_login
 
     def must_be_public(self, host: str, port: int) -> bool:
-        return (_spell_host(host), port) not in self._trusted and not is_listed(self._hosts, host, port)
+        return (_normalize_host(host), port) not in self._trusted and not is_listed(self._hosts, host, port)
 
     def record_blocked(self, host: str, port: int) -> str:
-        server = name_server(host, port)
-        if self._report is not None and server not in self._blocked and len(self._blocked) < _MOST_REPORTED:
+        server = format_server(host, port)
+        if self._report is not None and server not in self._blocked and len(self._blocked) < _MAX_REPORTED:
             self._blocked.append(server)
             if sys.platform != "win32":
                 report = json.dumps({"blocked": self._blocked, "more": False, "closed": []})
                 os.pwrite(self._report, f"{report}\n".encode(), 0)
         return server
 
-    def now(self) -> Sequence[Credential]:
+    def get_cached(self) -> Sequence[BrokerCredential]:
         return self._credentials
 
-    renewed = now
+    reload = get_cached
 
-    def note(self, outcome: str, name: str, request: str) -> None:
+    def record_use(self, outcome: str, name: str, request: str) -> None:
         """There is no project to keep records for."""
 
 
-def _spell_host(host: str) -> str:
+def _normalize_host(host: str) -> str:
     return "localhost" if host in LOOPBACK_NAMES else host
 
 
-class _DownloadValues(Values):
+class _DownloadInjector(CredentialInjector):
     """Puts credentials only into the ``Authorization`` header of a download."""
 
-    async def admitted(self, request: Request) -> Admitted:
+    async def admit(self, request: ClientRequest) -> AdmittedRequest:
         logins = [each for each in request.headers if each[0].lower() == b"authorization"]
         others = [each for each in request.headers if each[0].lower() != b"authorization"]
         path, _, query = request.target.partition("?")
@@ -103,10 +103,10 @@ class _DownloadValues(Values):
         if any(name.lower() in _OVERRIDES for name, _ in others) or re.search("_method=|=git-receive-pack", query):
             is_download = False
         if not is_download and any(b"fw_registry_" in _decode_login(value) for _, value in logins):
-            raise Refusal(403, f"--sandbox allows only downloads with your credentials for {request.server}")
-        # Only the Authorization header is given a value, so nothing else is shown to `admitted`.
+            raise Rejection(403, f"--sandbox allows only downloads with your credentials for {request.server}")
+        # Only the Authorization header is given a value, so nothing else is shown to `admit`.
         host = [each for each in others if each[0].lower() in (b"host", b"content-length", b"transfer-encoding")]
-        head = await super().admitted(request._replace(target=path, headers=[*host, *logins], body=b""))
+        head = await super().admit(request._replace(target=path, headers=[*host, *logins], body=b""))
         rest = [each for each in others if each not in host and not each[0].lower().startswith(b"proxy-")]
         return head._replace(target=request.target, headers=[*head.headers, *rest], body=request.body)
 
@@ -119,33 +119,35 @@ def _decode_login(header: bytes) -> bytes:
     return header
 
 
-class _PlainDownloads(PlainForwarding):
+class _PlainDownloadForwarder(PlainHttpForwarder):
     """Also adds credentials, if the user's own configuration names the registry with ``http://``."""
 
-    def __init__(self, client: Peer, routes: Routes, values: Values, servers: Collection[tuple[str, int]]) -> None:
+    def __init__(
+        self, client: HttpPeer, routes: Connector, values: CredentialInjector, servers: Collection[tuple[str, int]]
+    ) -> None:
         super().__init__(client, routes)
         self._with_logins, self._servers = values, servers
 
-    async def forward(self, request: Request) -> bool:
+    async def forward(self, request: ClientRequest) -> bool:
         self._values = self._with_logins if (request.host, request.port) in self._servers else None
         return await super().forward(request)
 
-    async def _connect(self, host: str, port: int) -> Peer:
+    async def _connect(self, host: str, port: int) -> HttpPeer:
         if (host, port) not in self._servers:
             return await super()._connect(host, port)
-        return Peer(await self._routes.connect(host, port), h11.CLIENT)  # the request is not written for a proxy
+        return HttpPeer(await self._routes.connect(host, port), h11.CLIENT)  # the request is not written for a proxy
 
 
 class DownloadBroker(Broker):
     """The broker for `fw run --sandbox`, which adds registry credentials only to downloads.
 
     Args:
-        handed, report: see `Downloads`.
+        handed, report: see `DownloadPolicy`.
         options: those of `Broker`.
     """
 
     def __init__(self, handed: Mapping[str, Any], report: int | None, options: Mapping[str, Any]) -> None:
-        self._downloads = Downloads(handed, report)
+        self._downloads = DownloadPolicy(handed, report)
         own = {
             "policy": self._downloads,
             "trusted": f"{options['trusted'] or ''}{handed['authorities']}" or None,
@@ -153,15 +155,15 @@ class DownloadBroker(Broker):
         }
         super().__init__(self._downloads, **{**options, **own})
 
-    def prepare_values(self) -> Values:
-        if self._downloads.now():  # else every connection is a tunnel, and loading the CAs would be wasted
+    def create_injector(self) -> CredentialInjector:
+        if self._downloads.get_cached():  # else every connection is a tunnel, and loading the CAs would be wasted
             self._routes.prepare()
-        return _DownloadValues(self._downloads)
+        return _DownloadInjector(self._downloads)
 
-    async def serve_client(self, stream: Stream, values: Values) -> None:
+    async def serve_client(self, stream: Stream, values: CredentialInjector) -> None:
         try:
             if self._downloads.plain:
-                stream.put_back(begun := await stream.read())
+                stream.unread(begun := await stream.read())
                 if _PLAIN_REQUEST.match(begun):
                     return await self._serve_plain(stream, values)
             await super().serve_client(stream, values)
@@ -170,7 +172,7 @@ class DownloadBroker(Broker):
         finally:
             stream.close()
 
-    async def answer_connect(self, client: Peer, request: Request, values: Values) -> None:
+    async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
         """Node's `fetch` asks for a tunnel even for plain HTTP."""
         host, _, port = request.target.lower().rpartition(":")
         if not port.isdecimal() or (host, int(port)) not in self._downloads.plain:
@@ -179,19 +181,19 @@ class DownloadBroker(Broker):
         forwarding = self._make_plain(client.stream, values)
         return await forwarding.serve(forwarding.forward, host, int(port))
 
-    async def _serve_plain(self, stream: Stream, values: Values) -> None:
+    async def _serve_plain(self, stream: Stream, values: CredentialInjector) -> None:
         forwarding = self._make_plain(stream, values)
 
-        async def answer(request: Request) -> bool:
+        async def answer(request: ClientRequest) -> bool:
             try:
                 self.check_password(request)
                 if not request.target.startswith("http://"):
-                    raise Refusal(400, "invalid proxy request: use a new connection for HTTPS")
+                    raise Rejection(400, "invalid proxy request: use a new connection for HTTPS")
                 return await forwarding.forward(parse_proxy_request(request, HTTP))
-            except Refusal as refusal:
-                return await forwarding.refuse(refusal, request)
+            except Rejection as refusal:
+                return await forwarding.reject(refusal, request)
 
         await forwarding.serve(answer)
 
-    def _make_plain(self, stream: Stream, values: Values) -> _PlainDownloads:
-        return _PlainDownloads(Peer(stream, h11.SERVER), self._routes, values, self._downloads.plain)
+    def _make_plain(self, stream: Stream, values: CredentialInjector) -> _PlainDownloadForwarder:
+        return _PlainDownloadForwarder(HttpPeer(stream, h11.SERVER), self._routes, values, self._downloads.plain)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from urllib.parse import unquote, urlsplit
 
 from ...errors import CorruptError
-from .registries import TOKEN_LENGTH, Registries, Server, parse_server
+from .registries import TOKEN_LENGTH, Registries, RegistryServer, parse_server
 
 
 def load_netrc(registries: Registries) -> None:
@@ -36,7 +36,7 @@ def load_netrc(registries: Registries) -> None:
     registries.home_files[".netrc"] = "".join(lines)
 
 
-def load_git_logins(registries: Registries, servers: set[Server]) -> None:
+def load_git_logins(registries: Registries, servers: set[RegistryServer]) -> None:
     """Let git fetch from these servers with the credentials in the store or in ``~/.git-credentials``."""
     if not servers:
         return

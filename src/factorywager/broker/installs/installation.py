@@ -6,11 +6,11 @@ import os
 from collections.abc import Mapping, Sequence
 
 from ...model.named_tuple import NamedTuple
-from .installers import PYTHON, check_destination, list_ecosystems, list_inputs, name_installer
+from .installers import PYTHON, check_destination, identify_installer, list_ecosystems, list_inputs
 from .workspace import find_environments, find_root
 
 
-class Installation(NamedTuple):
+class InstallTarget(NamedTuple):
     """A package manager's command, and the directories that it reads and writes.
 
     Attributes:
@@ -32,16 +32,16 @@ class Installation(NamedTuple):
         return len(self.ecosystems) > 1
 
 
-def find_installation(
+def find_install_target(
     command: Sequence[str], environment: Mapping[str, str], directory: str, home: str
-) -> Installation:
+) -> InstallTarget:
     """Work out where a command that starts in a directory installs.
 
     Raises:
         ArgumentValueError: it would see too much, or install outside the sandbox.
     """
-    ecosystems = list_ecosystems(name_installer(command)[0])
+    ecosystems = list_ecosystems(identify_installer(command)[0])
     root = find_root(directory, home, ecosystems)
     environments = find_environments(command, environment, root, home) if PYTHON in ecosystems else []
     check_destination(command, environment, [root, *map(os.path.realpath, environments)])
-    return Installation(command, ecosystems, root, environments, list_inputs(command))
+    return InstallTarget(command, ecosystems, root, environments, list_inputs(command))

@@ -47,11 +47,11 @@ _DESTINATION_OPTIONS: Final = {
 _DESTINATION_VARIABLES: Final = {"pip": ("PIP_TARGET", "PIP_PREFIX", "PIP_ROOT")}
 
 
-def name_installer(command: Sequence[str]) -> tuple[str, Sequence[str]]:
+def identify_installer(command: Sequence[str]) -> tuple[str, Sequence[str]]:
     """Return the program's name without a version, and its arguments; ``python -m pip`` is pip."""
     name = re.sub(r"[0-9.]+\Z", "", os.path.basename(command[0]))
     if name == "python" and "-m" in command[1:-1]:
-        return name_installer(command[command.index("-m") + 1 :])
+        return identify_installer(command[command.index("-m") + 1 :])
     if name == "corepack" and len(command) > 1:
         return command[1].partition("@")[0], command[2:]
     return name, command[1:]
@@ -68,7 +68,7 @@ def check_destination(command: Sequence[str], environment: Mapping[str, str], wr
     Raises:
         ArgumentValueError: it installs globally, or into a directory that is not one of ``writable``.
     """
-    installer, words = name_installer(command)
+    installer, words = identify_installer(command)
     words = words[: words.index("--")] if "--" in words else words
     plain = [word for word in words if not word.startswith(("-", "+"))]
     if installer in ("npx", "pnpx", "bunx", "uvx") or plain[:1] in (["run"], ["exec"], ["dlx"]):
@@ -110,7 +110,7 @@ def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
 
 def list_inputs(command: Sequence[str]) -> list[str]:
     """Return the archives, requirements files and wheel directories that a package manager's arguments name."""
-    installer, words = name_installer(command)
+    installer, words = identify_installer(command)
     if installer not in _PROGRAMS or installer == "python" or words[:1] in (["run"], ["exec"]):
         return []
     named = [word for word in words if word.endswith(ARCHIVES)]

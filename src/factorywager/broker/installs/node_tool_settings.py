@@ -12,12 +12,12 @@ from typing import Any, Final
 from .npm_settings import conceal_login, expand_variables
 from .registries import Registries, has_secret_name, parse_server, remove_logins
 from .toml_settings import read_user_toml, write_toml
-from .workspace import dig, read_text
+from .workspace import get_nested, read_text
 
 _NPM_REGISTRY, _YARN_REGISTRY = "https://registry.npmjs.org", "https://registry.yarnpkg.com"
 _YAML_PAIR: Final = re.compile(r"""( *)["']?(\S+?)["']?:(?: +["']?(.*?)["']?)? *""")
 # These lead to files and programs outside the sandbox.
-_OF_YARN_OUTSIDE: Final = re.compile(r"(?i).*(?:Folder|Path|Proxy)|plugins")
+_EXCLUDED_YARN_KEYS: Final = re.compile(r"(?i).*(?:Folder|Path|Proxy)|plugins")
 _INLINE_LOGIN: Final = re.compile(r"(?i)npmAuth|_auth|password")
 
 
@@ -31,7 +31,7 @@ def load_node_tool_settings(registries: Registries, root: str) -> None:
         ("YARN_NPM_REGISTRY_SERVER", "YARN_NPM_AUTH_TOKEN", _YARN_REGISTRY),
     ):
         if url := environment.get(address):
-            registries.variables[address] = registries.adopt(url)
+            registries.variables[address] = registries.trust_and_conceal(url)
         if value := environment.get(token):
             registries.variables[token] = registries.add_login(value, parse_server(url or default))
     linkers = f"{read_text(f'{root}/.yarnrc.yml')}\n{registries.home_files.get('.yarnrc.yml', '')}"
@@ -58,13 +58,13 @@ def _load_yarn_file(registries: Registries) -> None:
             concealed = _conceal_yarn_login(registries, key, value, url)
             kept.append(f"{line[: len(line) - len(line.lstrip())]}{key}: {json.dumps(concealed)}")
         elif key in ("httpsCaFilePath", "caFilePath"):
-            registries.add_authority(value, registries.home, is_for_npm=True)
+            registries.add_ca_file(value, registries.home, is_for_npm=True)
         elif key in ("httpsProxy", "httpProxy"):
             registries.proxy = registries.proxy or value
-        elif _INLINE_LOGIN.search(value) or any(map(_OF_YARN_OUTSIDE.fullmatch, [*keys[:1], key])):
+        elif _INLINE_LOGIN.search(value) or any(map(_EXCLUDED_YARN_KEYS.fullmatch, [*keys[:1], key])):
             continue
         elif key == "npmAlwaysAuth" or not (has_secret_name(key) and value):
-            kept.append(registries.adopt(line) if key == "npmRegistryServer" else remove_logins(line))
+            kept.append(registries.trust_and_conceal(line) if key == "npmRegistryServer" else remove_logins(line))
     registries.home_files[".yarnrc.yml"] = "\n".join([*kept, ""])
 
 
@@ -92,11 +92,11 @@ def _conceal_yarn_login(registries: Registries, key: str, value: str, url: str) 
 def _load_bun_file(registries: Registries) -> None:
     """Copy the ``[install]`` table of Bun's global settings."""
     paths = (f"{registries.config_home}/.bunfig.toml", f"{registries.home}/.bunfig.toml")
-    install = next(filter(None, (dig(read_user_toml(registries, path), "install") for path in paths)), None)
+    install = next(filter(None, (get_nested(read_user_toml(registries, path), "install") for path in paths)), None)
     if not isinstance(install, dict):
         return
     if authority := install.get("cafile"):
-        registries.add_authority(str(authority), registries.home, is_for_npm=True)
+        registries.add_ca_file(str(authority), registries.home, is_for_npm=True)
     own = ("registry", "scopes", "cafile", "cache", "globalDir", "globalBinDir")
     settings = {key: value for key, value in install.items() if key not in own}
     lines = ["[install]\n", write_toml(settings, lambda _, text: remove_logins(text))]
@@ -115,10 +115,10 @@ def _conceal_bun_registry(registries: Registries, registry: Any) -> str:
         return re.sub(r"\A\$(\w+)\Z", lambda found: registries.environment.get(found[1], ""), str(value))
 
     if not isinstance(registry, dict):
-        return json.dumps(registries.adopt(expand(registry)))
+        return json.dumps(registries.trust_and_conceal(expand(registry)))
     table = {key: expand(registry[key]) for key in ("url", "username", "password", "token") if key in registry}
     server = parse_server(table.get("url", _NPM_REGISTRY))
     for key, value in table.items():
         if key != "username":
-            table[key] = registries.adopt(value) if key == "url" else registries.add_login(value, server)
+            table[key] = registries.trust_and_conceal(value) if key == "url" else registries.add_login(value, server)
     return f"{{ {', '.join(f'{key} = {json.dumps(value)}' for key, value in table.items())} }}"

@@ -11,23 +11,23 @@ from shutil import which
 from typing import Final
 
 from ...model.settings import PREFIX
-from .registries import TOKEN_LENGTH, Registries, Server, has_secret_name, parse_server, remove_logins
+from .registries import TOKEN_LENGTH, Registries, RegistryServer, has_secret_name, parse_server, remove_logins
 
 _LOGIN: Final = re.compile(r"(?:(//.+):)?(_authToken|_auth|_password)", re.IGNORECASE)
 _VARIABLE: Final = re.compile(r"\$\{([^${}?:-]+)(?:\?|:?-[^}]*)?\}")
 _PROXIES: Final = ("https-proxy", "http-proxy", "proxy")
 # These lead to files and programs outside the sandbox.
-_OUTSIDE: Final = frozenset(
+_EXCLUDED_SETTINGS: Final = frozenset(
     ["cache", "cache-dir", "cert", "certfile", "global-bin-dir", "global-dir", "global-prefix", "globalconfig",
     "init-module", "keyfile", "local-prefix", "logs-dir", "no-proxy", "noproxy", "prefix", "state-dir", "store-dir",
     "tmp", "userconfig"]
 )  # fmt: skip
-_OF_OTHERS: Final = ("AWS_", "CARGO_", PREFIX, "PIP_", "TWINE_", "UV_")  # variables that are not for npm
-_HUB: Final = "//registry.npmjs.org/"
+_OTHER_TOOL_PREFIXES: Final = ("AWS_", "CARGO_", PREFIX, "PIP_", "TWINE_", "UV_")  # variables that are not for npm
+_NPM_REGISTRY: Final = "//registry.npmjs.org/"
 # A project may send each public registry the variables that are customary for it.
-_CUSTOMARY: Final = {
-    Server("registry.npmjs.org", 443): ("NPM_TOKEN", "NPM_AUTH_TOKEN", "NODE_AUTH_TOKEN"),
-    Server("npm.pkg.github.com", 443): ("NPM_TOKEN", "NODE_AUTH_TOKEN", "GITHUB_TOKEN", "GH_TOKEN"),
+_STANDARD_TOKEN_VARIABLES: Final = {
+    RegistryServer("registry.npmjs.org", 443): ("NPM_TOKEN", "NPM_AUTH_TOKEN", "NODE_AUTH_TOKEN"),
+    RegistryServer("npm.pkg.github.com", 443): ("NPM_TOKEN", "NODE_AUTH_TOKEN", "GITHUB_TOKEN", "GH_TOKEN"),
 }
 
 
@@ -38,13 +38,13 @@ def load_npm_settings(registries: Registries) -> str | None:
     environment = registries.environment
     listed, user_file = npm.paths(environment, registries.home, os.path.lexists)
     named = {re.sub(r"(?i)^p?npm_config_", "", name): name for name in environment if _is_setting(name)}
-    of_variables = {_spell_setting(key): environment[name] for key, name in named.items()}
+    of_variables = {_normalize_setting(key): environment[name] for key, name in named.items()}
     pnpm = f"{registries.config_home}/pnpm"
     settings: dict[str, str] = {}
     for path in (*_list_global_files(registries), f"{pnpm}/rc", listed, user_file, f"{pnpm}/auth.ini"):
         for key, value in _parse_lines(registries.read_user_file(path)):
             if key == "ca[]":
-                registries.inline_authorities.append(value)
+                registries.inline_cas.append(value)
             else:
                 settings[expand_variables(key, registries)] = value
     raw = settings | of_variables
@@ -58,7 +58,7 @@ def load_npm_settings(registries: Registries) -> str | None:
         if (concealed := _conceal_setting(registries, key, value, settings)) is None:
             continue
         if key in of_variables and not key.startswith("//"):
-            registries.variables |= {name: concealed for each, name in named.items() if _spell_setting(each) == key}
+            registries.variables |= {name: concealed for each, name in named.items() if _normalize_setting(each) == key}
         else:
             lines.append(_format_line(key, concealed))
         if key.endswith("_authToken") and (variable := _VARIABLE.fullmatch(raw.get(key, ""))):
@@ -81,7 +81,7 @@ def _is_setting(variable: str) -> bool:
     return variable.lower().startswith(("npm_config_", "pnpm_config_"))
 
 
-def _spell_setting(key: str) -> str:
+def _normalize_setting(key: str) -> str:
     return key if key.startswith(("//", "_")) else key.lower().replace("_", "-")
 
 
@@ -111,9 +111,9 @@ def _format_line(key: str, value: str) -> str:
 def _unquote(text: str) -> str:
     if not re.search(r"""["';#\\]""", text):
         return text.strip()
-    from ...formats.npmrc import value_of  # most lines need none of it
+    from ...formats.npmrc import parse_npmrc_value  # most lines need none of it
 
-    return value_of(text)
+    return parse_npmrc_value(text)
 
 
 def expand_variables(text: str, registries: Registries) -> str:
@@ -124,33 +124,35 @@ def _conceal_setting(registries: Registries, key: str, value: str, settings: dic
     """Return one of the user's settings as the command gets it, or ``None`` if it does not."""
     name = key.rpartition(":")[2]
     if login := _LOGIN.fullmatch(key):
-        place = login[1] or f"//{settings.get('registry', _HUB).partition('//')[2]}"
+        place = login[1] or f"//{settings.get('registry', _NPM_REGISTRY).partition('//')[2]}"
         servers = _list_servers(registries, place)
         if value.startswith("fw://"):
             value = registries.stored.reference(value) or ""
         registries.servers.update(servers)
         return conceal_login(registries, login[2], value, servers) or None
     if name == "cafile":
-        registries.add_authority(value, is_for_npm=True)
+        registries.add_ca_file(value, is_for_npm=True)
     elif name == "ca":
-        registries.inline_authorities.append(value)
+        registries.inline_cas.append(value)
     elif name in _PROXIES:
         registries.proxy = registries.proxy or (value if "://" in value else "")
     elif name in ("tokenHelper", "keyfile"):
         registries.warnings.append(f"npm's `{name}` setting is not supported in the sandbox")
-    elif name not in _OUTSIDE and (name in ("always-auth", "auth-type") or not has_secret_name(name)):
-        return registries.adopt(value) if re.search("registry|mirror|url|host", name) else remove_logins(value)
+    elif name not in _EXCLUDED_SETTINGS and (name in ("always-auth", "auth-type") or not has_secret_name(name)):
+        return (
+            registries.trust_and_conceal(value) if re.search("registry|mirror|url|host", name) else remove_logins(value)
+        )
     return None
 
 
-def _list_servers(registries: Registries, place: str) -> list[Server]:
+def _list_servers(registries: Registries, place: str) -> list[RegistryServer]:
     """Return the servers that ``//HOST/PATH`` stands for: without TLS only if the user's own settings say so."""
     plain, secure = parse_server(f"http:{place}"), parse_server(f"https:{place}")
     return [*filter(None, [plain if plain in registries.plain else None, secure])]
 
 
 def conceal_login(
-    registries: Registries, kind: str, value: str, servers: Sequence[Server], *, hides_user: bool = False
+    registries: Registries, kind: str, value: str, servers: Sequence[RegistryServer], *, hides_user: bool = False
 ) -> str:
     if kind.lower() == "_authtoken":
         return registries.add_literal(value, *servers)
@@ -174,8 +176,8 @@ def _load_pnpm_file(registries: Registries, path: str) -> str | None:
         if name == "store-dir":
             store = value.strip(" \n\"'")
         elif name.startswith("registr") and not re.search("(?i)_auth|authtoken|password", value):
-            kept.append(registries.adopt(block))
-        elif name not in (*_OUTSIDE, *_PROXIES) and not has_secret_name(name) and "_auth" not in value:
+            kept.append(registries.trust_and_conceal(block))
+        elif name not in (*_EXCLUDED_SETTINGS, *_PROXIES) and not has_secret_name(name) and "_auth" not in value:
             kept.append(remove_logins(block))
     if text:
         registries.home_files[".config/pnpm/config.yaml"] = "".join(kept)
@@ -190,13 +192,13 @@ def conceal_project_npmrc(registries: Registries, text: str, directory: str) -> 
         if not key:
             lines.append("" if re.search(r"(?i)_auth|_password|://\S*@", line) else line)
         elif login := _LOGIN.fullmatch(key):
-            concealed = _conceal_project_login(registries, login[1] or _HUB, login[2], value)
+            concealed = _conceal_project_login(registries, login[1] or _NPM_REGISTRY, login[2], value)
             lines.append(line if concealed == value else _format_line(key, concealed) if concealed else "")
         elif key.rpartition(":")[2] not in ("key", *_PROXIES):  # a proxy would take precedence over the broker
             if key.rpartition(":")[2] == "cafile":
-                registries.add_authority(value, directory, is_for_npm=True)
+                registries.add_ca_file(value, directory, is_for_npm=True)
             elif key in ("ca", "ca[]"):
-                registries.inline_authorities.append(value)
+                registries.inline_cas.append(value)
             lines.append(registries.conceal_urls(line))
     return "".join(lines)
 
@@ -210,8 +212,8 @@ def _conceal_project_login(registries: Registries, place: str, kind: str, value:
         return ""
     if known := registries.variables.get(name) or registries.find_placeholder(secret):
         return known  # it stays with the server that it has already
-    is_customary = any(name in _CUSTOMARY.get(server, ()) for server in servers)
-    if name.startswith(_OF_OTHERS) or not (is_customary or registries.servers.intersection(servers)):
+    is_customary = any(name in _STANDARD_TOKEN_VARIABLES.get(server, ()) for server in servers)
+    if name.startswith(_OTHER_TOOL_PREFIXES) or not (is_customary or registries.servers.intersection(servers)):
         registries.warn_untrusted(name, place.strip("/"), ".npmrc")
         return ""
     if secret.startswith("fw://"):

@@ -8,12 +8,12 @@ from typing import Any, Final
 from ...errors import CorruptError
 from .registries import Registries, has_secret_name, parse_server, remove_logins
 from .toml_settings import read_user_toml, write_toml
-from .workspace import dig, read_toml
+from .workspace import get_nested, read_toml
 
 _INDEX: Final = re.compile(r"index|find.links|url|mirror", re.IGNORECASE)
 _INPUT: Final = re.compile(r"constraint|requirement|override|find-links")
 # These lead to files and programs outside the sandbox.
-_OUTSIDE: Final = frozenset(
+_EXCLUDED_SETTINGS: Final = frozenset(
     ["cache-dir", "client-cert", "config-file", "env-file", "http-proxy", "https-proxy", "keyring-provider", "log",
     "no-proxy", "python-bin-dir", "system-python", "tool-bin-dir", "tool-dir", "user"]
 )  # fmt: skip
@@ -37,7 +37,7 @@ def load_python_settings(registries: Registries, root: str) -> None:
                 registries.variables[name] = concealed
     if uv_table:
         for table in (uv_table, uv_table.get("pip", {})):
-            for key in _OUTSIDE:
+            for key in _EXCLUDED_SETTINGS:
                 table.pop(key, None)
         registries.home_files[".config/uv/uv.toml"] = write_toml(
             uv_table, lambda key, text: _conceal_setting(registries, key, text, uses_keyring["UV"]) or ""
@@ -48,14 +48,18 @@ def load_python_settings(registries: Registries, root: str) -> None:
 def _conceal_setting(registries: Registries, key: str, value: str, uses_keyring: bool) -> str | None:
     """Return one of the user's settings as the command gets it, or ``None`` if it does not."""
     if key == "cert":
-        registries.add_authority(value)
+        registries.add_ca_file(value)
     elif key == "proxy":
         registries.proxy = registries.proxy or value
-    elif key not in _OUTSIDE and not has_secret_name(key):
+    elif key not in _EXCLUDED_SETTINGS and not has_secret_name(key):
         if _INPUT.search(key):
             words = (re.sub(r"\A~(?=/)", lambda _: registries.home, word) for word in value.split())
             registries.inputs += [each for word in words if (each := word.removeprefix("file://"))[:1] == "/"]
-        return registries.adopt(value, uses_keyring=uses_keyring) if _INDEX.search(key) else remove_logins(value)
+        return (
+            registries.trust_and_conceal(value, uses_keyring=uses_keyring)
+            if _INDEX.search(key)
+            else remove_logins(value)
+        )
     return None
 
 
@@ -77,7 +81,7 @@ def _load_pip_files(registries: Registries) -> bool:
             raise CorruptError(f"{path} is not a valid pip configuration", hint="fix it, then try again") from None
         for name in parser.sections():
             sections.setdefault(name, {}).update({key.replace("_", "-"): value for key, value in parser.items(name)})
-    provider = environment.get("PIP_KEYRING_PROVIDER", dig(sections, "global", "keyring-provider"))
+    provider = environment.get("PIP_KEYRING_PROVIDER", get_nested(sections, "global", "keyring-provider"))
     lines = []
     for name, section in sections.items():
         lines.append(f"[{name}]")
@@ -105,9 +109,9 @@ def _load_uv_logins(registries: Registries, user_table: dict[str, Any], root: st
     logins = [found for name in environment if (found := _UV_LOGIN.fullmatch(name))]
     if not logins:
         return
-    tables = [dig(read_toml(f"{root}/pyproject.toml"), "tool", "uv"), read_toml(f"{root}/uv.toml"), user_table]
-    indexes = [each for table in tables if isinstance(listed := dig(table, "index"), list) for each in listed]
-    pairs = [(str(dig(each, "name")), str(dig(each, "url"))) for each in indexes]
+    tables = [get_nested(read_toml(f"{root}/pyproject.toml"), "tool", "uv"), read_toml(f"{root}/uv.toml"), user_table]
+    indexes = [each for table in tables if isinstance(listed := get_nested(table, "index"), list) for each in listed]
+    pairs = [(str(get_nested(each, "name")), str(get_nested(each, "url"))) for each in indexes]
     named = f"{environment.get('UV_INDEX', '')} {environment.get('UV_DEFAULT_INDEX', '')}"
     pairs += re.findall(r"(?<!\S)([\w.-]+)=(\S+)", named)
     urls = {re.sub(r"\W", "_", name.upper()): url for name, url in pairs}  # the user's own come last, and win

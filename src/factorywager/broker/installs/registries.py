@@ -22,7 +22,7 @@ _SECRET_NAME: Final = re.compile(
 TOKEN_LENGTH: Final = 20  # a user name this long may be a token, as in https://TOKEN@host
 
 
-class Server(NamedTuple):
+class RegistryServer(NamedTuple):
     host: str
     port: int
 
@@ -45,7 +45,7 @@ def has_secret_name(name: str) -> bool:
     return _SECRET_NAME.search(name) is not None
 
 
-def parse_server(url: str) -> Server | None:
+def parse_server(url: str) -> RegistryServer | None:
     """Return the server of the first HTTP or HTTPS URL in a text."""
     if (found := _URL.search(url)) is None:
         return None
@@ -54,7 +54,7 @@ def parse_server(url: str) -> Server | None:
         port = parts.port or (443 if found["scheme"].lower() == "https" else 80)
     except ValueError:
         return None
-    return Server(parts.hostname, port) if parts.hostname else None
+    return RegistryServer(parts.hostname, port) if parts.hostname else None
 
 
 def remove_logins(text: str) -> str:
@@ -72,8 +72,8 @@ class Registries:
         home_files: the text of the command's configuration files, by their paths below its home directory.
         originals: the files that these are made from, which the command must not see.
         inputs: local files and directories that the settings name, such as constraints and wheels.
-        authorities: files with the CAs that the configuration names.
-        npm_authorities: those of them that are for Node's package managers.
+        ca_files: files with the CAs that the configuration names.
+        npm_ca_files: those of them that are for Node's package managers.
         proxy: the user's proxy, if only a package manager's configuration names it.
     """
 
@@ -82,18 +82,18 @@ class Registries:
         self.home = home
         self.config_home = environment.get("XDG_CONFIG_HOME") or f"{home}/.config"
         self.stored = stored
-        self.servers: set[Server] = set()
-        self.plain: set[Server] = set()
+        self.servers: set[RegistryServer] = set()
+        self.plain: set[RegistryServer] = set()
         self.variables: dict[str, str] = {}
         self.home_files: dict[str, str] = {}
         self.originals: list[str] = []
         self.inputs: list[str] = []
-        self.authorities: list[str] = []
-        self.npm_authorities: list[str] = []
-        self.inline_authorities: list[str] = []
+        self.ca_files: list[str] = []
+        self.npm_ca_files: list[str] = []
+        self.inline_cas: list[str] = []
         self.proxy = ""
         self.warnings: list[str] = []
-        self._logins: dict[str, tuple[str, set[Server]]] = {}
+        self._logins: dict[str, tuple[str, set[RegistryServer]]] = {}
 
     def read_user_file(self, path: str) -> str:
         """Return the text of one of the user's configuration files; nothing if it is not there."""
@@ -109,13 +109,13 @@ class Registries:
                 if found["scheme"].lower() == "http":
                     self.plain.add(server)
 
-    def add_login(self, value: str, *servers: Server | None) -> str:
+    def add_login(self, value: str, *servers: RegistryServer | None) -> str:
         """Let downloads from these servers use a password or a token, and return its placeholder."""
         if value.startswith("fw://"):
             value = self.stored.reference(value) or ""
         return self.add_literal(value, *servers)
 
-    def add_literal(self, value: str, *servers: Server | None) -> str:
+    def add_literal(self, value: str, *servers: RegistryServer | None) -> str:
         """Like `add_login`, for a project's value, which must not be able to refer to the store."""
         if not value:
             return ""
@@ -147,18 +147,18 @@ class Registries:
 
         return _URL.sub(conceal, text)
 
-    def adopt(self, text: str, *, uses_keyring: bool = False) -> str:
+    def trust_and_conceal(self, text: str, *, uses_keyring: bool = False) -> str:
         """Trust the URLs in one of the user's settings, and return it with placeholders."""
         if text.startswith("fw://"):
             text = self.stored.reference(text) or ""
         self.trust(text)
         return self.conceal_urls(text, uses_keyring=uses_keyring)
 
-    def add_authority(self, path: str, directory: str = "", *, is_for_npm: bool = False) -> None:
+    def add_ca_file(self, path: str, directory: str = "", *, is_for_npm: bool = False) -> None:
         path = f"{self.home}/{path[2:]}" if path.startswith("~/") else os.path.join(directory, path)
-        self.authorities.append(os.path.realpath(path))
+        self.ca_files.append(os.path.realpath(path))
         if is_for_npm:
-            self.npm_authorities.append(self.authorities[-1])
+            self.npm_ca_files.append(self.ca_files[-1])
 
     def warn_untrusted(self, variable: str, url: str, file: str) -> None:
         """It does not say how to trust the registry, because an earlier install's script may have added it."""
@@ -169,7 +169,7 @@ class Registries:
         )
 
     def describe(self) -> dict[str, Any]:
-        """Return what the broker needs to know; see `downloads.Downloads`."""
+        """Return what the broker needs to know; see `downloads.DownloadPolicy`."""
         return {
             "logins": [(placeholder, value, sorted(servers)) for value, (placeholder, servers) in self._logins.items()],
             "servers": sorted(self.servers),

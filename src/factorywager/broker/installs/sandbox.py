@@ -9,32 +9,32 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...errors import PlatformError
 from ...model.home import data_home
-from ...project.location import here
+from ...project.location import get_current_directory
 from ...transports.launch import Program
-from ..containment import Containment
+from ..containment import Sandbox
 from ..containment.installations import expand_path, match_paths
 from ..containment.mounts import Mounts, contains_path
 from ..containment.state import locate_state
-from ..containment.storage import Storage
+from ..containment.storage import SandboxStorage
 from ..containment.system import is_system_path
 from ..containment.view import ToolView
-from ..environment import OWN_SERVERS
+from ..environment import LOOPBACK_NO_PROXY
 from ..hosts import LOOPBACK_NAMES
-from .covers import find_covers
-from .differences import LIMITS, check_differences, list_skipped_hooks
+from .covers import find_masked_files
+from .differences import LIMITS_DOC, check_differences, list_skipped_hooks
 from .hard_links import InstalledFiles
 from .host_logins import load_git_logins, load_netrc
-from .installation import Installation
+from .installation import InstallTarget
 from .installers import ARCHIVES, CARGO, NODE, PYTHON
-from .registries import Registries, Server, parse_server
+from .registries import Registries, RegistryServer, parse_server
 from .variables import NOWHERE, select_variables
 from .workspace import find_outer_repository, passes_through, read_text
 
 if TYPE_CHECKING:
     from ..containment.project import Workspace
 
-_CLAIMED: Final = ("/.npmrc", "/etc/npmrc", "/pnpm/rc", "/pip.conf", "/uv/uv.toml")
-_OF_OTHER_TOOLS: Final = ("/settings.xml", "/.condarc", "gemrc")
+_CLAIMED_SETTINGS: Final = ("/.npmrc", "/etc/npmrc", "/pnpm/rc", "/pip.conf", "/uv/uv.toml")
+_OTHER_TOOL_SETTINGS: Final = ("/settings.xml", "/.condarc", "gemrc")
 _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[\s\w+/=]+-----END CERTIFICATE-----", re.ASCII)
 # These take precedence over a proxy in the project's own settings.
 _PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_PROXY")
@@ -60,7 +60,7 @@ class _InstallMounts(Mounts):
         return found
 
     def protect(self, path: str) -> None:
-        """Also keep a symbolic link in place.  `find_covers` has dealt with its target."""
+        """Also keep a symbolic link in place.  `find_masked_files` has dealt with its target."""
         if not os.path.islink(path):
             super().protect(path)
         elif self.is_writable(path):
@@ -90,10 +90,10 @@ class _InstallView(ToolView):
         return words
 
     def _suggest_sharing(self, path: str) -> str:
-        return f"see {LIMITS}"  # `files` in a manifest does not apply
+        return f"see {LIMITS_DOC}"  # `files` in a manifest does not apply
 
 
-class InstallSandbox(Containment):
+class InstallSandbox(Sandbox):
     """The sandbox for a package manager under `fw run --sandbox`.
 
     Args:
@@ -107,10 +107,10 @@ class InstallSandbox(Containment):
     _installed: InstalledFiles | None = None
     _suggests_rules = False
 
-    def __init__(self, started: Containment) -> None:
+    def __init__(self, started: Sandbox) -> None:
         vars(self).update(vars(started))
 
-    def prepare(self, installation: Installation, registries: Registries, hosts: Collection[str]) -> dict[str, str]:
+    def prepare(self, installation: InstallTarget, registries: Registries, hosts: Collection[str]) -> dict[str, str]:
         """Read the user's settings, find what the command will see, and return its variables.
 
         Args:
@@ -120,14 +120,18 @@ class InstallSandbox(Containment):
         self._registries, self._hosts = registries, [*hosts]
         store = _load_settings(installation, registries, hosts)
         repository = find_outer_repository(root, os.path.realpath(home))
-        covers = find_covers(root, [*installation.environments, *repository], registries)
+        covers = find_masked_files(root, [*installation.environments, *repository], registries)
         registries.warnings += check_differences(installation, covers.packages, registries.environment)
         self.notes = [*covers.list_notes(), *(list_skipped_hooks(root) if NODE in installation.ecosystems else ())]
         registries.inputs += installation.inputs
         own = {f"{home}/{name}" for name in registries.home_files}
-        mounts = self._mounts = _InstallMounts(own, _CLAIMED if installation.is_generic else _CLAIMED + _OF_OTHER_TOOLS)
+        mounts = self._mounts = _InstallMounts(
+            own, _CLAIMED_SETTINGS if installation.is_generic else _CLAIMED_SETTINGS + _OTHER_TOOL_SETTINGS
+        )
         mounts.bind(root)
-        self._workspaces.append(cast("Workspace", Storage(root, "install")))  # with .git read-only, no more is needed
+        self._workspaces.append(
+            cast("Workspace", SandboxStorage(root, "install"))
+        )  # with .git read-only, no more is needed
         mounts.share([*installation.environments, *(f"{path}:ro" for path in repository)], os.path.realpath(home))
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
@@ -162,14 +166,14 @@ class InstallSandbox(Containment):
         installed = InstalledFiles(covers.installed, f"{state}/installed.json")
         installed.separate()
         self._installed = installed
-        self._authorities = _read_certificates(registries.authorities, registries.inline_authorities)
+        self._authorities = _read_certificates(registries.ca_files, registries.inline_cas)
         return variables
 
     def describe(self) -> dict[str, Any]:
-        """Return what the broker needs; see `downloads.Downloads`."""
+        """Return what the broker needs; see `downloads.DownloadPolicy`."""
         return {**self._registries.describe(), "authorities": self._authorities, "hosts": self._hosts}
 
-    def write_authorities(self, bundle: str) -> str:
+    def write_ca_bundle(self, bundle: str) -> str:
         """Add the registries' CAs to the broker's bundle, which ends with its own CA; return the new bundle's path."""
         registries, known = self._registries, read_text(bundle)
         own = known[known.rindex("-----BEGIN") :]
@@ -177,7 +181,7 @@ class InstallSandbox(Containment):
         self._node_authorities = f"{bundle}.node"
         texts = {
             self._node_authorities: _read_certificates(
-                [named, *registries.npm_authorities], [own, *registries.inline_authorities]
+                [named, *registries.npm_ca_files], [own, *registries.inline_cas]
             ),
             f"{bundle}.all": known + self._authorities,
         }
@@ -186,21 +190,21 @@ class InstallSandbox(Containment):
                 file.write(text)
         return f"{bundle}.all"
 
-    def around(self, program: Program, files: Sequence[str]) -> Program:
+    def wrap_program(self, program: Program, files: Sequence[str]) -> Program:
         """Also send plain HTTP to the broker, and requests for a registry on localhost."""
         try:
-            outer = super().around(program, files)
+            outer = super().wrap_program(program, files)
         except OSError as error:
             raise PlatformError(f"cannot prepare the sandbox's files: {error}") from None
         is_local = any(server.host in LOOPBACK_NAMES for server in self._registries.servers)
         environment = {
             **outer.environment,
             **dict.fromkeys(map(str.encode, _PROXY_VARIABLES), program.environment[b"HTTPS_PROXY"]),
-            **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else OWN_SERVERS.encode()),
+            **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else LOOPBACK_NO_PROXY.encode()),
         }
         # Node has the public CAs built in.  It would parse a whole bundle at each start, and npm for each connection.
         environment[b"NODE_EXTRA_CA_CERTS"] = os.fsencode(self._node_authorities)
-        if not (self._registries.npm_authorities or self._registries.inline_authorities):  # else it overrides `cafile`
+        if not (self._registries.npm_ca_files or self._registries.inline_cas):  # else it overrides `cafile`
             del environment[b"NPM_CONFIG_CAFILE"]
         if self.network.sockets.is_redirected:  # it slows down the start of every Node process
             environment.pop(b"NODE_USE_ENV_PROXY", None)
@@ -222,10 +226,10 @@ def _read_certificates(paths: Sequence[str], texts: Sequence[str]) -> str:
     return "".join(f"{each}\n" for each in dict.fromkeys(found))
 
 
-def _load_settings(installation: Installation, registries: Registries, hosts: Collection[str]) -> str | None:
+def _load_settings(installation: InstallTarget, registries: Registries, hosts: Collection[str]) -> str | None:
     """Load the user's settings for the command's ecosystems, and return pnpm's store if they name one."""
     registries.servers.update(filter(None, (parse_server(f"https://{host}") for host in hosts)))
-    of_git: set[Server] = {*registries.servers}
+    of_git: set[RegistryServer] = {*registries.servers}
     for word in installation.command[1:]:
         if re.match(r"(?:--?[\w@:-]+=)?(?:[\w.-]+ ?[=@] ?)?(?:\w+\+)?https?://", word):
             registries.trust(word)
@@ -267,7 +271,9 @@ def _share_inputs(mounts: Mounts, registries: Registries, root: str) -> dict[str
 def _find_pnpm_store(named: str | None, root: str, home: str) -> str:
     """Return the path of the store that pnpm uses outside.  With another one, it would discard ``node_modules``."""
     if named:
-        return os.path.normpath(f"{home}/{named[2:]}" if named.startswith("~/") else os.path.join(here(), named))
+        return os.path.normpath(
+            f"{home}/{named[2:]}" if named.startswith("~/") else os.path.join(get_current_directory(), named)
+        )
     default = f"{os.environ.get('PNPM_HOME') or f'{data_home()}/pnpm'}/store"
     existing, device = default, os.stat(root).st_dev
     while not os.path.exists(existing):

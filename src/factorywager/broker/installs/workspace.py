@@ -13,20 +13,20 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from ...errors import ArgumentValueError
-from ...transports.files.reading import read_found
+from ...transports.files.reading import read_regular_file
 from ..containment.mounts import contains_path, list_private_directories
 from ..containment.system import SYSTEM_DIRECTORIES
-from .installers import CARGO, NODE, PYTHON, name_installer
+from .installers import CARGO, NODE, PYTHON, identify_installer
 
 _MARKERS: Final = {NODE: "package.json", PYTHON: "pyproject.toml", CARGO: "Cargo.toml"}
 _SHARED: Final = ("/tmp", "/var/tmp", "/var", "/etc", "/opt", "/home", "/mnt", "/media", "/dev/shm")  # noqa: S108
-_LONGEST: Final = 1 << 22  # bytes of a configuration file
+_MAX_FILE_BYTES: Final = 1 << 22  # bytes of a configuration file
 
 
 def read_text(path: str) -> str:
     """Return a regular file's text, or nothing.  It follows no link in the last component, and waits for no pipe."""
     try:
-        return read_found(path, _LONGEST).decode("utf-8-sig", "surrogateescape")
+        return read_regular_file(path, _MAX_FILE_BYTES).decode("utf-8-sig", "surrogateescape")
     except OSError:
         return ""
 
@@ -51,7 +51,7 @@ def read_json(path: str) -> object:
         return {}
 
 
-def dig(document: object, *keys: str) -> Any:
+def get_nested(document: object, *keys: str) -> Any:
     """Return the value below these keys, or ``None``."""
     for key in keys:
         document = document.get(key) if isinstance(document, dict) else None
@@ -102,11 +102,16 @@ def _list_parents(directory: str, home: str) -> Iterator[str]:
 def has_member(workspace: str, package: str, ecosystem: str) -> bool:
     """Whether the package in one directory belongs to the workspace in another."""
     if ecosystem == CARGO:  # path dependencies are members without being listed
-        table = dig(read_toml(f"{workspace}/Cargo.toml"), "workspace")
-        patterns = ["**", *(f"!{each}/**" for each in _list_texts(dig(table, "exclude")))] if table is not None else []
+        table = get_nested(read_toml(f"{workspace}/Cargo.toml"), "workspace")
+        patterns = (
+            ["**", *(f"!{each}/**" for each in _list_texts(get_nested(table, "exclude")))] if table is not None else []
+        )
     elif ecosystem == PYTHON:
-        table = dig(read_toml(f"{workspace}/pyproject.toml"), "tool", "uv", "workspace")
-        patterns = [*_list_texts(dig(table, "members")), *(f"!{each}" for each in _list_texts(dig(table, "exclude")))]
+        table = get_nested(read_toml(f"{workspace}/pyproject.toml"), "tool", "uv", "workspace")
+        patterns = [
+            *_list_texts(get_nested(table, "members")),
+            *(f"!{each}" for each in _list_texts(get_nested(table, "exclude"))),
+        ]
     else:
         patterns = _list_node_members(workspace)
     parts = os.path.relpath(package, workspace).split("/")
@@ -117,8 +122,8 @@ def has_member(workspace: str, package: str, ecosystem: str) -> bool:
 def _list_node_members(workspace: str) -> list[str]:
     if found := re.search(r"(?ms)^packages:(.*?)(?=^\w|\Z)", read_text(f"{workspace}/pnpm-workspace.yaml")):
         return re.findall(r"""(?:^\s*-|[\[,])\s*["']?([^\s"',\]]+)""", re.sub("#.*", "", found[1]), re.MULTILINE)
-    members = dig(read_json(f"{workspace}/package.json"), "workspaces")
-    return _list_texts(dig(members, "packages") or members)
+    members = get_nested(read_json(f"{workspace}/package.json"), "workspaces")
+    return _list_texts(get_nested(members, "packages") or members)
 
 
 def _list_texts(value: object) -> list[str]:
@@ -138,7 +143,7 @@ def find_environments(command: Sequence[str], environment: Mapping[str, str], ro
     from shutil import which
 
     programs = [which(command[0], path=environment.get("PATH")) or ""]
-    if name_installer(command)[0] != "pip":  # only pip installs into the environment that it is in
+    if identify_installer(command)[0] != "pip":  # only pip installs into the environment that it is in
         programs = []
     programs += [command[at + 1] for at, word in enumerate(command[:-1]) if word in ("--python", "-p")]
     named = [environment.get("VIRTUAL_ENV", ""), environment.get("UV_PROJECT_ENVIRONMENT", "")]
@@ -162,11 +167,11 @@ def find_outer_repository(root: str, home: str) -> list[str]:
     """Return the git directory of a worktree or submodule, if the project is one.  Builds ask git for their version."""
     if not os.path.isfile(f"{root}/.git"):
         return []
-    from ..containment.git.config import Git, find_git
+    from ..containment.git.config import GitRunner, find_git
     from ..containment.git.layout import find_repository
 
     program = find_git(root)
-    repository = None if program is None else find_repository(Git(program), root, home)
+    repository = None if program is None else find_repository(GitRunner(program), root, home)
     if repository is None or repository.top != root or contains_path(root, repository.common):
         return []
     return [repository.common] if "/.git/" in f"{repository.common}/" else []  # `covers` recognizes no other name

@@ -13,11 +13,11 @@ from ...stores.abilities import Watch
 from ...stores.store import PLAIN, Options, Store, Terms, check_options, check_value
 
 if TYPE_CHECKING:
-    from .. import ChainedOperations
+    from .. import BaseOperations
 
 
 def write(
-    store: Store, terms: Terms, ref: Ref, value: Secret, options: Options, operations: ChainedOperations
+    store: Store, terms: Terms, ref: Ref, value: Secret, options: Options, operations: BaseOperations
 ) -> Flow[None]:
     """Store ``value``.  An empty one deletes the entry, as in Bun, and a missing entry is not an error then."""
     check_options(store, options)
@@ -25,10 +25,10 @@ def write(
         yield from store.delete(ref, terms)
     else:
         check_value(store, value)
-        from ..best_practices import advise
+        from ..best_practices import check_best_practices
         from .protecting import encode_values
 
-        advise(ref, value, operations.strict)
+        check_best_practices(ref, value, operations.strict)
         stored = yield from encode_values(operations, terms, ref.service, {ref.name: value})
         yield from store.set(ref, stored[ref.name], terms, options)
 
@@ -74,16 +74,16 @@ def write_many(
     service: str,
     values: Mapping[str, Secret],
     options: Options,
-    operations: ChainedOperations,
+    operations: BaseOperations,
 ) -> Flow[None]:
-    from ..best_practices import advise
+    from ..best_practices import check_best_practices
     from .protecting import encode_values
 
     check_options(store, options)
     full: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
     for name, value in full.items():
         check_value(store, value)
-        advise(Ref(service, name), value, operations.strict)
+        check_best_practices(Ref(service, name), value, operations.strict)
     full = yield from encode_values(operations, terms, service, full)
     if isinstance(store, ability.WritesMany):
         yield from store.set_many(service, full, terms, options)
@@ -95,21 +95,21 @@ def write_many(
         try:
             yield from store.delete(Ref(service, name), terms)
         except StoreError as error:
-            _complete(error, service, name, tuple(full))
+            _annotate_error(error, service, name, tuple(full))
             raise
 
 
 def create_many(
-    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: ChainedOperations
+    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: BaseOperations
 ) -> Flow[Sequence[str]]:
-    from ..best_practices import advise
+    from ..best_practices import check_best_practices
     from .protecting import encode_values
 
     if not isinstance(store, ability.CreatesMany):
         raise ArgumentValueError(f"the {store.name} store cannot create several secrets atomically")
     for name, value in values.items():
         check_value(store, value)
-        advise(Ref(service, name), value, operations.strict)
+        check_best_practices(Ref(service, name), value, operations.strict)
     values = yield from encode_values(operations, terms, service, values)
     return (yield from store.create_many(service, values, terms, PLAIN))
 
@@ -144,11 +144,11 @@ def _raise_first(service: str, outcomes: Mapping[str, StoreError | None]) -> Non
     if failed:
         stored = tuple(name for name in outcomes if name not in failed or name in failed[name].stored)
         name = next((name for name in failed if name not in stored), next(iter(failed)))
-        _complete(failed[name], service, name, stored)
+        _annotate_error(failed[name], service, name, stored)
         raise failed[name]
 
 
-def _complete(error: StoreError, service: str, name: str, stored: tuple[str, ...]) -> None:
+def _annotate_error(error: StoreError, service: str, name: str, stored: tuple[str, ...]) -> None:
     """Name the entry that failed, and those that are stored nevertheless."""
     error.service, error.name, error.stored = service, name, stored
     if stored:
@@ -159,21 +159,21 @@ def _complete(error: StoreError, service: str, name: str, stored: tuple[str, ...
 
 
 def versions(store: Store, terms: Terms, ref: Ref) -> Flow[list[Version]]:
-    return (yield from _with_versions(store).versions(ref, terms))
+    return (yield from _require_versions(store).versions(ref, terms))
 
 
 def get_version(store: Store, terms: Terms, ref: Ref, number: int) -> Flow[Secret | None]:
-    return (yield from _with_versions(store).get_version(ref, number, terms))
+    return (yield from _require_versions(store).get_version(ref, number, terms))
 
 
-def restore(store: Store, terms: Terms, ref: Ref, number: int, operations: ChainedOperations) -> Flow[None]:
+def restore(store: Store, terms: Terms, ref: Ref, number: int, operations: BaseOperations) -> Flow[None]:
     from .protecting import check_restore
 
     yield from check_restore(operations, store, terms, ref, number)
-    yield from _with_versions(store).restore(ref, number, terms)
+    yield from _require_versions(store).restore(ref, number, terms)
 
 
-def _with_versions(store: Store) -> ability.KeepsVersions:
+def _require_versions(store: Store) -> ability.KeepsVersions:
     if not isinstance(store, ability.KeepsVersions):
         raise ArgumentValueError(
             f"the {store.name} store does not keep previous versions", hint="use the vault (FACTORYWAGER_STORE=vault)"
@@ -191,14 +191,14 @@ def list_foreign(store: Store, terms: Terms, service: str | None, nameless: bool
 
 
 def get_foreign(store: Store, terms: Terms, entry: Foreign) -> Flow[Secret | None]:
-    return (yield from _with_foreign(store).get_foreign(entry, terms))
+    return (yield from _require_foreign(store).get_foreign(entry, terms))
 
 
 def delete_foreign(store: Store, terms: Terms, entry: Foreign) -> Flow[bool]:
-    return (yield from _with_foreign(store).delete_foreign(entry, terms))
+    return (yield from _require_foreign(store).delete_foreign(entry, terms))
 
 
-def _with_foreign(store: Store) -> ability.KnowsWriters:
+def _require_foreign(store: Store) -> ability.KnowsWriters:
     if not isinstance(store, ability.KnowsWriters):
         raise ArgumentValueError(f"the {store.name} store does not contain entries from other applications")
     return store

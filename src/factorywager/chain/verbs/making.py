@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, StorageFullError
 from ...flow import Deadline, Flow, Lock, Request, Work
-from ...flow.late import once_ended
+from ...flow.late import run_after_abandoned_calls
 from ...model import Ref, Secret
 from ...model.home import state_directory
 from ...stores.abilities import Creates
@@ -24,13 +24,13 @@ from ...stores.store import PLAIN, Store, Terms, check_value
 
 if TYPE_CHECKING:
     from ...transports.files.lock import FileLock
-    from .. import ChainedOperations
+    from .. import BaseOperations
 
 _TRIES: Final = 5  # to create an entry that others delete in the same moment
 
 
 def get_or_create(
-    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: ChainedOperations
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
 ) -> Flow[Secret]:
     """
     Args:
@@ -41,25 +41,25 @@ def get_or_create(
         found = yield from store.get(ref, terms)
         if found is not None:
             return found
-        turn = _turns.setdefault(place, _Turn())
-        taken = yield _Take(turn, terms.deadline)
+        turn = _creation_locks.setdefault(place, _CreationLock())
+        taken = yield _AcquireCreationLock(turn, terms.deadline)
         try:
             if taken:
-                if _turns.get(place) is not turn:  # it was made meanwhile
+                if _creation_locks.get(place) is not turn:  # it was made meanwhile
                     continue
                 found = yield from store.get(ref, terms)
             if found is None:
-                found = yield from _made(store, terms, ref, make, operations)
+                found = yield from _make_and_store(store, terms, ref, make, operations)
             if taken:
-                del _turns[place]
+                del _creation_locks[place]
             return found
         finally:
             if taken:
                 turn.release()
 
 
-def _made(
-    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: ChainedOperations
+def _make_and_store(
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
 ) -> Flow[Secret]:
     """Make the value, store it unless there is one by now, and return what is stored."""
     given = make()
@@ -70,16 +70,16 @@ def _made(
         if value.empty:
             raise ArgumentValueError("Expected 'make' to return a value that is not empty")
         check_value(store, value)
-        from ..best_practices import advise
+        from ..best_practices import check_best_practices
         from .protecting import encode_values
 
-        advise(ref, value, operations.strict)
+        check_best_practices(ref, value, operations.strict)
         encoded = (yield from encode_values(operations, terms, ref.service, {ref.name: value}))[ref.name]
         for _ in range(_TRIES):
             if isinstance(store, Creates):
                 yield from store.create(ref, encoded, terms, PLAIN)
             else:
-                yield from _create(store, terms, ref, encoded)
+                yield from _create_if_absent(store, terms, ref, encoded)
             stored = yield from store.get(ref, terms)
             if stored is not None:
                 return stored
@@ -93,7 +93,7 @@ def _made(
 # --- within a process -----------------------------------------------------------------------
 
 
-class _Turn:
+class _CreationLock:
     """Lets one caller at a time make an entry's value.
 
     Attributes:
@@ -110,15 +110,15 @@ class _Turn:
         self.lock.release()
 
 
-_turns: Final[dict[tuple[str, Ref], _Turn]] = {}  # of values that are being made, or could not be
+_creation_locks: Final[dict[tuple[str, Ref], _CreationLock]] = {}  # of values that are being made, or could not be
 
 
-class _Take(Request[bool]):
+class _AcquireCreationLock(Request[bool]):
     """Acquire a `_CreationLock`. Returns ``False`` on re-entry, from ``make`` or a signal handler."""
 
     __slots__ = ("_deadline", "_turn")
 
-    def __init__(self, turn: _Turn, deadline: Deadline) -> None:
+    def __init__(self, turn: _CreationLock, deadline: Deadline) -> None:
         self._turn = turn
         self._deadline = deadline
 
@@ -144,11 +144,11 @@ class _Take(Request[bool]):
 # --- between processes ----------------------------------------------------------------------
 
 
-def _create(store: Store, terms: Terms, ref: Ref, value: Secret) -> Flow[None]:
+def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Flow[None]:
     """Store the value if the entry is absent, where the store itself cannot do that as one step."""
     held: FileLock | None = None
     with suppress(AccessDeniedError, PlatformError, StorageFullError):  # a home that cannot be written to
-        held = yield from _locked(terms)
+        held = yield from _acquire_file_lock(terms)
     try:
         found = yield from store.get(ref, terms)
         if found is None:
@@ -157,10 +157,10 @@ def _create(store: Store, terms: Terms, ref: Ref, value: Secret) -> Flow[None]:
             found.wipe()
     finally:
         if held is not None:
-            once_ended(held.close)
+            run_after_abandoned_calls(held.close)
 
 
-def _locked(terms: Terms) -> Flow[FileLock | None]:
+def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:
     from ...transports.files import lock
     from ...transports.files.private import make_directory
 

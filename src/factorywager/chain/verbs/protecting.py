@@ -17,7 +17,7 @@ from ...stores.provider import is_native
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...stores.store import Store, Terms
-    from .. import ChainedOperations
+    from .. import BaseOperations
 
 _UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)  # such a value can still be replaced
 
@@ -48,7 +48,7 @@ def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str
 
 
 def encode_values(
-    operations: ChainedOperations, terms: Terms, service: str, values: Mapping[str, Secret]
+    operations: BaseOperations, terms: Terms, service: str, values: Mapping[str, Secret]
 ) -> Flow[Mapping[str, Secret]]:
     """Return what to write for these values: their stored forms if the entries are protected, else themselves."""
     store = operations.store.chosen
@@ -82,7 +82,7 @@ def encode_values(
     return {**values, **encrypted}
 
 
-def check_restore(operations: ChainedOperations, store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
+def check_restore(operations: BaseOperations, store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
     """Reject restoring a readable version of a protected entry, which an interrupted `fw protect` can leave behind."""
     if not (_may_have_protected(operations, store.name) and hasattr(store, "get_version")):
         return
@@ -96,7 +96,7 @@ def check_restore(operations: ChainedOperations, store: Store, terms: Terms, ref
             )
 
 
-def _may_have_protected(operations: ChainedOperations, store: str) -> bool:
+def _may_have_protected(operations: BaseOperations, store: str) -> bool:
     """Whether to read an entry before writing it.
 
     That costs a round trip to a keyring, so the library does it only if `mark_store` has marked that keyring.

@@ -11,18 +11,18 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, CorruptError, ExpiredWarning, warn
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.several import Several
+from ...model.several import PartialValues
 from ...stores.store import Store, Terms
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-OF_ONE_ENTRY = (ConflictError, CorruptError)  # errors that do not affect the other entries
+PER_SECRET_ERRORS = (ConflictError, CorruptError)  # errors that do not affect the other entries
 
 
-def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[Several[Secret]]:
+def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     if hasattr(store, "get_many"):  # not isinstance of `ability.ReadsMany`, which takes as long as five secrets
-        found: Several[Secret] = Several.of((yield from store.get_many(service, names, terms)))
+        found: PartialValues[Secret] = PartialValues.of((yield from store.get_many(service, names, terms)))
     else:
         found = yield from _read_each(store, terms, service, names)
     for name, error in found.unreadable.items():
@@ -33,16 +33,16 @@ def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | N
     return found
 
 
-def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[Several[Secret]]:
+def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     if names is None:
         from .entries import list_entries
 
         names = [info.name for info in (yield from list_entries(store, terms, service))]
-    found: Several[Secret] = Several()
+    found: PartialValues[Secret] = PartialValues()
     for name in names:
         try:
             value = yield from store.get(Ref(service, name), terms)
-        except OF_ONE_ENTRY as error:
+        except PER_SECRET_ERRORS as error:
             found.unreadable[name] = error
             continue
         if value is not None:

@@ -29,19 +29,19 @@ def run(session: Session, options: Options) -> Result[Program]:
     build = find_build(package_path[0], _run_git)
     document: Program = {
         "version": __version__,
-        "python": _python(),
+        "python": _format_python_version(),
         "platform": sys.platform,
         "commit": build.commit,
         "modified": build.modified,
         "native_client": build.native_client,
     }
     # One line that starts like `--version`, because scripts cut the version out of it.
-    return Result(lambda: document, text=f"{text()} {_describe_build(build)}")
+    return Result(lambda: document, text=f"{format_version()} {_describe_build(build)}")
 
 
-def text() -> str:
+def format_version() -> str:
     """The version of this program, and what runs it."""
-    return f"factorywager {__version__} (Python {_python()}, {sys.platform})"
+    return f"factorywager {__version__} (Python {_format_python_version()}, {sys.platform})"
 
 
 def _describe_build(build: Build) -> str:
@@ -52,14 +52,16 @@ def _describe_build(build: Build) -> str:
 
 def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
     from ...flow.request import Deadline
-    from ...transports.processes import Command, Run, find
+    from ...transports.processes import Command, RunProcess, find_program
 
     try:
-        finished = Run(Command([find("git", environment), *arguments], environment), Deadline(_GIT_TIMEOUT)).perform()
+        finished = RunProcess(
+            Command([find_program("git", environment), *arguments], environment), Deadline(_GIT_TIMEOUT)
+        ).perform()
     except (PlatformError, DeadlineError):
         return b""
     return finished.output if finished.status == 0 else b""
 
 
-def _python() -> str:
+def _format_python_version() -> str:
     return ".".join(map(str, sys.version_info[:3]))

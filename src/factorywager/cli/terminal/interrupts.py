@@ -8,23 +8,23 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Final, NoReturn
 
-_ENDING: Final = ("SIGTERM", "SIGHUP")  # `kill`, and a terminal that is closed
+_TERMINATING_SIGNALS: Final = ("SIGTERM", "SIGHUP")  # `kill`, and a terminal that is closed
 
 
 @contextmanager
-def cleaning_up(clean: Callable[[], object]) -> Iterator[None]:
+def guarantee_cleanup(clean: Callable[[], object]) -> Iterator[None]:
     """Call ``clean`` when the block ends, also after Ctrl-C, SIGTERM and SIGHUP, none of which interrupts it then.
 
     The signal ends the program afterwards.
     """
-    told: list[int] = []
+    received: list[int] = []
 
     def end(number: int, frame: FrameType | None) -> NoReturn:
-        told.append(number)
+        received.append(number)
         raise KeyboardInterrupt
 
     before = {signal.SIGINT: signal.getsignal(signal.SIGINT)}
-    for number in (getattr(signal, name) for name in _ENDING if hasattr(signal, name)):
+    for number in (getattr(signal, name) for name in _TERMINATING_SIGNALS if hasattr(signal, name)):
         if signal.getsignal(number) == signal.SIG_DFL:  # what is ignored (nohup) stays ignored
             before[number] = signal.signal(number, end)
     try:
@@ -37,5 +37,5 @@ def cleaning_up(clean: Callable[[], object]) -> Iterator[None]:
         finally:
             for number, handler in before.items():
                 signal.signal(number, handler)
-            if told:
-                signal.raise_signal(told[0])
+            if received:
+                signal.raise_signal(received[0])

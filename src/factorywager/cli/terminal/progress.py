@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ...flow.progress import Progress
     from ..output import Output
 
-_BRIEF: Final = 0.5  # seconds; work that takes less shows no progress
+_INITIAL_DELAY: Final = 0.5  # seconds; work that takes less shows no progress
 
 
 class ProgressLine:
@@ -26,7 +26,7 @@ class ProgressLine:
         self._output = output
         self._words = words
         self._every = every
-        self._next = time.monotonic() + _BRIEF
+        self._next = time.monotonic() + _INITIAL_DELAY
         self._is_shown = False
 
     def __enter__(self) -> ProgressLine:
@@ -44,15 +44,15 @@ class ProgressLine:
             self._output.progress(text)
 
 
-def of_a_scan(output: Output) -> ProgressLine:
+def make_scan_progress(output: Output) -> ProgressLine:
     """The line of `scan` and `prove`, which do not know beforehand how much there is."""
     return ProgressLine(output, lambda progress: f"{progress.what} ({progress.done:,} searched)", every=0.5)
 
 
-def of_steps(output: Output) -> ProgressLine:
+def make_step_progress(output: Output) -> ProgressLine:
     """The line of work with a known number of steps; a single step shows none."""
-    return ProgressLine(output, _counted, every=0.1)
+    return ProgressLine(output, _format_count, every=0.1)
 
 
-def _counted(progress: Progress) -> str | None:
+def _format_count(progress: Progress) -> str | None:
     return f"{progress.what}: {progress.done} of {progress.total}" if (progress.total or 0) > 1 else None

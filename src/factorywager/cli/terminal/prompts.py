@@ -11,14 +11,14 @@ from ...errors import CanceledError, InteractionNotAllowedError
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from ..output import fitted, shown
-from .turns import take_turn
+from ..output import escape_text, fit_line
+from .turns import lock_prompts
 
 if TYPE_CHECKING:
     from .unix import Terminal
     from .windows import Console
 
-_PATIENCE = 300.0  # seconds for one answer: typing is slower than any store, and no question waits for ever
+_PROMPT_TIMEOUT = 300.0  # seconds for one answer: typing is slower than any store, and no question waits for ever
 
 
 class Prompts:
@@ -65,7 +65,7 @@ class Prompts:
     def read_lines(self, question: str) -> str:
         """A visible answer that may be empty, and the lines that are pasted with it."""
         with self._terminal(question) as terminal:
-            answers = terminal.ask_lines(f"{fitted(f'{shown(question)}:', 2)} ", Deadline(_PATIENCE))
+            answers = terminal.ask_lines(f"{fit_line(f'{escape_text(question)}:', 2)} ", Deadline(_PROMPT_TIMEOUT))
         try:
             if not answers:
                 raise CanceledError("no value was entered")
@@ -89,7 +89,9 @@ class Prompts:
 
     def _ask(self, question: str, *, hidden: bool, may_be_empty: bool = False) -> LockedBuffer:
         with self._terminal(question) as terminal:
-            answer = terminal.ask(f"{fitted(f'{shown(question)}:', 2)} ", Deadline(_PATIENCE), hidden=hidden)
+            answer = terminal.ask(
+                f"{fit_line(f'{escape_text(question)}:', 2)} ", Deadline(_PROMPT_TIMEOUT), hidden=hidden
+            )
             if answer is None or not (may_be_empty or len(answer.view)):
                 raise CanceledError("no value was entered")
             return answer
@@ -97,12 +99,12 @@ class Prompts:
     def tell(self, text: str) -> None:
         """Write text to the terminal."""
         with self._terminal(text) as terminal:
-            terminal.say(text)
+            terminal.write(text)
 
     @contextmanager
     def reserve_terminal(self) -> Iterator[None]:
         """Wait for the prompts of other processes, and keep them off the terminal while the block lasts."""
-        with take_turn(Deadline(_PATIENCE)) if self._allowed else nullcontext(False) as has_waited:
+        with lock_prompts(Deadline(_PROMPT_TIMEOUT)) if self._allowed else nullcontext(False) as has_waited:
             if has_waited:  # never on Windows
                 from .unix import Terminal
 

@@ -9,18 +9,18 @@ from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongErr
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import read_into, written
+from ...transports.files.descriptor import find_value_span, read_into
 
 if TYPE_CHECKING:
     from ..session import Session
 
-LONGEST: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be
+MAX_INPUT_SIZE: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be
 
 _STDIN = 0
 
 _NEWLINE: Final = ord("\n")
 
-_UNWISE = (
+_ARGUMENT_WARNING = (
     f"a secret passed as an argument is saved in your shell history and visible "
     f"{'in Task Manager' if os.name == 'nt' else 'in `ps`'}; pipe it in, or omit it and type it at the prompt"
 )
@@ -31,14 +31,14 @@ def read_secret(session: Session, given: str | None, question: str) -> Secret:
 
     Raises:
         ArgumentValueError: it is empty, holds a NUL, or is not UTF-8 text.
-        TooLongError: stdin holds more than `LONGEST` bytes.
+        TooLongError: stdin holds more than `MAX_INPUT_SIZE` bytes.
         DeadlineError: stdin did not end in time.
         InteractionNotAllowedError, CanceledError: see `Prompts`.
     """
     from ...model.storable import require_storable  # credential helpers import this module and do not need it
 
     if given is not None and given != "-":
-        session.output.warning(_UNWISE)
+        session.output.warning(_ARGUMENT_WARNING)
         raw = Secret(given)
     elif os.isatty(_STDIN):
         try:
@@ -65,29 +65,29 @@ def read_password(session: Session, file: str) -> Secret:
 
 
 def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:
-    """All of stdin in locked memory that grows with it, without what `written` leaves out.
+    """All of stdin in locked memory that grows with it, without what `find_value_span` leaves out.
 
     Args:
         line: stop at the end of a line, where its writer waits for an answer.
 
     Raises:
-        TooLongError: it holds more than `LONGEST` bytes.
+        TooLongError: it holds more than `MAX_INPUT_SIZE` bytes.
         DeadlineError: it did not end in time.
     """
     buffer, size = LockedBuffer(4096), 0
     try:
-        while size <= LONGEST + 1 and (count := _read_some(buffer.view[size:], deadline)):
+        while size <= MAX_INPUT_SIZE + 1 and (count := _read_some(buffer.view[size:], deadline)):
             size += count
             if line and buffer.view[size - 1] == _NEWLINE:
                 break
             if size == len(buffer.view):
                 buffer = buffer.doubled()
-        begin, end = written(buffer.view, size)
+        begin, end = find_value_span(buffer.view, size)
         size = end - begin
         if begin:
             buffer.view[:size] = buffer.view[begin:end]
-        if size > LONGEST:
-            raise TooLongError(f"standard input is longer than {LONGEST:,} bytes; nothing was stored")
+        if size > MAX_INPUT_SIZE:
+            raise TooLongError(f"standard input is longer than {MAX_INPUT_SIZE:,} bytes; nothing was stored")
         buffer.shrink(size)
         return buffer
     except BaseException:

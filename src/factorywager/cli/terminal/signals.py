@@ -19,13 +19,23 @@ from typing import Any, Final
 from ...errors import CanceledError
 
 # Those that end a program by default and can be caught, except for faults; SIGINT is Python's KeyboardInterrupt.
-_ENDING: Final = ("SIGALRM", "SIGHUP", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGVTALRM", "SIGPROF", "SIGXCPU")
-_STOPPING: Final = ("SIGTSTP", "SIGTTIN", "SIGTTOU")
+_TERMINATING_SIGNALS: Final = (
+    "SIGALRM",
+    "SIGHUP",
+    "SIGQUIT",
+    "SIGTERM",
+    "SIGUSR1",
+    "SIGUSR2",
+    "SIGVTALRM",
+    "SIGPROF",
+    "SIGXCPU",
+)
+_STOP_SIGNALS: Final = ("SIGTSTP", "SIGTTIN", "SIGTTOU")
 
-_MOST_STOPS: Final = 100  # tries to be in the foreground; an orphaned process group is never stopped (setpgid(2))
+_MAX_STOPS: Final = 100  # tries to be in the foreground; an orphaned process group is never stopped (setpgid(2))
 
 
-class Silence:
+class NoEcho:
     """A context manager that disables echo for a hidden prompt.
 
     Args:
@@ -41,27 +51,27 @@ class Silence:
         self._descriptor = descriptor
         self._began = began
         self._ended = ended
-        self._before: list[Any] = []
+        self._saved_attributes: list[Any] = []
         self._handlers: dict[int, Any] = {}
         self._silent = False
         self._resuming = False  # whether a handler is at work that asks anew itself
         self.resumed = False
 
-    def __enter__(self) -> Silence:
+    def __enter__(self) -> NoEcho:
         if sys.platform == "win32":
             raise NotImplementedError
         import termios
 
-        self._come_forward()  # first: in the background, tcgetattr would return the shell's settings
-        self._before = termios.tcgetattr(self._descriptor)
+        self._wait_for_foreground()  # first: in the background, tcgetattr would return the shell's settings
+        self._saved_attributes = termios.tcgetattr(self._descriptor)
         if threading.current_thread() is threading.main_thread():
-            for name in (*_ENDING, *_STOPPING, "SIGCONT"):
+            for name in (*_TERMINATING_SIGNALS, *_STOP_SIGNALS, "SIGCONT"):
                 number = getattr(signal, name, None)
                 # what is ignored (nohup) stays ignored
                 if number is not None and signal.getsignal(number) not in (signal.SIG_IGN, None):
                     self._handlers[number] = signal.signal(number, self._on_signal)
         try:
-            self._hush()
+            self._disable_echo()
         except BaseException:
             self._leave()
             raise
@@ -77,12 +87,12 @@ class Silence:
             while self._handlers:
                 signal.signal(*self._handlers.popitem())
 
-    def _hush(self) -> None:
+    def _disable_echo(self) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
         import termios
 
-        silent = [*self._before[:6], [*self._before[6]]]
+        silent = [*self._saved_attributes[:6], [*self._saved_attributes[6]]]
         # ICANON, IEXTEN: a terminal's own lines are too short for a key, and end within it
         silent[3] &= ~(termios.ECHO | termios.ICANON | termios.IEXTEN)
         silent[6][termios.VMIN], silent[6][termios.VTIME] = 1, 0
@@ -94,7 +104,7 @@ class Silence:
     def _restore(self) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
-        if not self._silent or not self._in_front:  # in the background the terminal is another program's
+        if not self._silent or not self._is_foreground:  # in the background the terminal is another program's
             return
         import termios
 
@@ -104,7 +114,7 @@ class Silence:
                 self._ended()
         finally:
             with suppress(OSError, termios.error):
-                termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, self._before)
+                termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, self._saved_attributes)
 
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
         if sys.platform == "win32":
@@ -123,14 +133,14 @@ class Silence:
                 signal.raise_signal(number)  # a stop lasts until SIGCONT; an end, for ever
                 signal.signal(number, self._on_signal)
             # Stopped by SIGSTOP, or continued: the shell has set the terminal as it likes.
-            self._come_forward()
+            self._wait_for_foreground()
             self.resumed = True
-            self._hush()
+            self._disable_echo()
         finally:
             self._resuming = outer
 
     @property
-    def _in_front(self) -> bool:
+    def _is_foreground(self) -> bool:
         if sys.platform == "win32":
             raise NotImplementedError
         try:
@@ -138,7 +148,7 @@ class Silence:
         except OSError:
             return False
 
-    def _come_forward(self) -> None:
+    def _wait_for_foreground(self) -> None:
         """Stop, as a program does that uses the terminal from the background, until the shell brings it forward.
 
         Raises:
@@ -146,8 +156,8 @@ class Silence:
         """
         if sys.platform == "win32":
             raise NotImplementedError
-        for _ in range(_MOST_STOPS):
-            if self._in_front:
+        for _ in range(_MAX_STOPS):
+            if self._is_foreground:
                 return
             before = signal.getsignal(signal.SIGTTOU)
             main = threading.current_thread() is threading.main_thread()

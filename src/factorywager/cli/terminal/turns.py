@@ -19,13 +19,13 @@ from ...flow import Deadline
 from ...transports.files.lock import FileLock
 
 _PAUSE: Final = 0.05  # seconds between attempts: flock(2) has no timeout
-_MOST_STOPPED: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant
+_MAX_STOPPED_ATTEMPTS: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant
 
 _thread = threading.local()
 
 
 @contextmanager
-def take_turn(deadline: Deadline) -> Iterator[bool]:
+def lock_prompts(deadline: Deadline) -> Iterator[bool]:
     """Keep other prompts off the terminal, and yield whether there was one to wait for. Blocks can be nested.
 
     Raises:
@@ -60,7 +60,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
                 status = os.fstat(lock.fileno())
                 if status.st_uid != os.geteuid() or status.st_nlink > 1:
                     return None, has_waited
-                if lock.obtain() and lock.counts:  # else the previous holder may just have removed it
+                if lock.try_acquire() and lock.is_current:  # else the previous holder may just have removed it
                     with suppress(OSError):  # a full disk
                         os.pwrite(lock.fileno(), b"%-10d" % os.getpid(), 0)
                     stack.pop_all()
@@ -69,7 +69,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
         except (OSError, StoreError):
             return None, has_waited
         has_waited, stopped = True, stopped + 1 if _is_stopped(holder) else 0
-        if stopped > _MOST_STOPPED:
+        if stopped > _MAX_STOPPED_ATTEMPTS:
             raise CanceledError(
                 f"cannot prompt, because process {holder} was stopped at its own prompt on this terminal",
                 hint=f"run `kill -CONT {holder}` and answer it, or `kill -KILL {holder}`; then try again",

@@ -11,14 +11,14 @@ from typing import Final
 from ...errors import ArgumentValueError, TooLongError
 from ...model.locked import LockedBuffer
 from ...model.shell import redirect_input
-from .secret_input import LONGEST
+from .secret_input import MAX_INPUT_SIZE
 
 _ENTER, _BACKSPACE, _END, _KILL_LINE, _KILL_WORD, _LITERAL, _ESCAPE = b"\n", b"\b\x7f", 0x04, 0x15, 0x17, 0x16, 0x1B
 
 # what a terminal writes around pasted text, once it was asked to (xterm's control sequences, "Bracketed Paste Mode")
 _PASTE_BEGINS: Final = b"\x1b[200~"
 _PASTE_ENDS: Final = b"\x1b[201~"
-_LONGEST_SEQUENCE: Final = 16  # bytes of a key such as an arrow; a longer one is not a key
+_MAX_SEQUENCE_LENGTH: Final = 16  # bytes of a key such as an arrow; a longer one is not a key
 
 # compared as views: a copy of a secret's bytes would be outside locked memory
 _PEM_BEGINS: Final = memoryview(b"-----BEGIN ")
@@ -26,10 +26,10 @@ _PEM_ENDS: Final = memoryview(b"-----END ")
 _DASHES: Final = memoryview(b"-----")
 _FIRST_SIZE: Final = 4096
 
-_PIPE: Final = f"to enter a multi-line value, pipe it in: `{redirect_input('fw set NAME')}`"
+_PIPE_HINT: Final = f"to enter a multi-line value, pipe it in: `{redirect_input('fw set NAME')}`"
 
 
-class Typed:
+class InputBuffer:
     """Input in progress. As a context manager, it wipes the input unless `finish` has returned it.
 
     Attributes:
@@ -46,7 +46,7 @@ class Typed:
         self._literal = False
         self._taken = False
 
-    def __enter__(self) -> Typed:
+    def __enter__(self) -> InputBuffer:
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -78,7 +78,7 @@ class Typed:
             return self._edit(byte)
         return False
 
-    def finished(self, more: bool) -> LockedBuffer:
+    def finish(self, more: bool) -> LockedBuffer:
         """The answer, without a newline at its end, as a value that is piped in.
 
         Args:
@@ -88,9 +88,9 @@ class Typed:
             ArgumentValueError: where it ends is not known, or it begins a PEM block and does not end it.
         """
         if more:
-            raise ArgumentValueError("received several lines at once; the input was discarded", hint=_PIPE)
+            raise ArgumentValueError("received several lines at once; the input was discarded", hint=_PIPE_HINT)
         if self._in_pem():
-            raise ArgumentValueError("the PEM block has no END line; the input was discarded", hint=_PIPE)
+            raise ArgumentValueError("the PEM block has no END line; the input was discarded", hint=_PIPE_HINT)
         if self.size and self._buffer.view[self.size - 1] == ord("\n"):
             self.size -= 1
         self._buffer.shrink(self.size)
@@ -140,13 +140,13 @@ class Typed:
             return
         elif sequence == _PASTE_BEGINS:
             self._in_paste = self.pasted = True
-        elif not _is_key(sequence):
+        elif not _is_complete_sequence(sequence):
             return
         self._sequence.clear()
 
     def _append(self, byte: int) -> None:
-        if self.size == LONGEST:
-            raise TooLongError(f"the input is longer than {LONGEST:,} bytes and was discarded")
+        if self.size == MAX_INPUT_SIZE:
+            raise TooLongError(f"the input is longer than {MAX_INPUT_SIZE:,} bytes and was discarded")
         if self.size == len(self._buffer.view):
             self._buffer = self._buffer.doubled()
         self._buffer.view[self.size] = byte
@@ -178,8 +178,8 @@ class Typed:
         return view[begin : begin + len(_PEM_ENDS)] != _PEM_ENDS or view[end - len(_DASHES) : end] != _DASHES
 
 
-def _is_key(sequence: bytes) -> bool:
+def _is_complete_sequence(sequence: bytes) -> bool:
     """Whether an escape sequence is complete (ECMA-48 5.4: ``ESC [``, parameters, one final byte)."""
     if len(sequence) == 2:
         return sequence[1] not in b"[O"
-    return 0x40 <= sequence[-1] <= 0x7E or len(sequence) == _LONGEST_SEQUENCE
+    return 0x40 <= sequence[-1] <= 0x7E or len(sequence) == _MAX_SEQUENCE_LENGTH

@@ -10,21 +10,24 @@ from typing import Final
 from ...errors import CanceledError, TooLongError
 from ...flow import Deadline
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import open_terminal, read_into, readable
-from .secret_input import LONGEST
-from .signals import Silence
-from .typed import Typed
+from ...transports.files.descriptor import open_terminal, read_into, wait_readable
+from .secret_input import MAX_INPUT_SIZE
+from .signals import NoEcho
+from .typed import InputBuffer
 
 # termios(3): a terminal hands over lines of at most 4,096 bytes, newline included, and drops what is beyond
-_LONGEST_LINE = 4096
+_MAX_LINE_LENGTH = 4096
 
 _PATH = "/dev/tty"
 
-_MARK_PASTES, _MARK_NO_PASTES = "\x1b[?2004h", "\x1b[?2004l"  # xterm's control sequences, "Bracketed Paste Mode"
+_BRACKETED_PASTE_ON, _BRACKETED_PASTE_OFF = (
+    "\x1b[?2004h",
+    "\x1b[?2004l",
+)  # xterm's control sequences, "Bracketed Paste Mode"
 
 # Seconds in which the rest of a paste follows its first line, on a terminal that does not mark pastes.  Our choice: a
 # person who has pressed Enter does not notice them.
-_BURST: Final = 0.05
+_PASTE_WINDOW: Final = 0.05
 
 
 class Terminal:
@@ -46,7 +49,7 @@ class Terminal:
         except OSError:  # the terminal is gone
             return False
 
-    def say(self, text: str) -> None:
+    def write(self, text: str) -> None:
         os.write(self._descriptor, text.encode("utf-8", "backslashreplace"))
 
     def ask(self, question: str, deadline: Deadline, *, hidden: bool) -> LockedBuffer | None:
@@ -59,23 +62,25 @@ class Terminal:
             ArgumentValueError: several lines were pasted to a hidden question, and where they end is not known.
         """
         if not hidden:
-            self.say(question)
+            self.write(question)
             return self._read_line(deadline)
         marks = os.environ.get("TERM", "dumb") != "dumb"
-        with Silence(
+        with NoEcho(
             self._descriptor,
-            began=lambda: self.say(f"{_MARK_PASTES if marks else ''}{question}"),
-            ended=lambda: self.say(f"{_MARK_NO_PASTES}\n" if marks else "\n"),  # the one that was typed was not shown
-        ) as silence:
-            return self._read_hidden(deadline, silence)
+            began=lambda: self.write(f"{_BRACKETED_PASTE_ON if marks else ''}{question}"),
+            ended=lambda: self.write(
+                f"{_BRACKETED_PASTE_OFF}\n" if marks else "\n"
+            ),  # the one that was typed was not shown
+        ) as no_echo:
+            return self._read_hidden(deadline, no_echo)
 
     def ask_lines(self, question: str, deadline: Deadline) -> list[LockedBuffer]:
         """A visible line and the complete lines that are pasted with it; none at end-of-file."""
-        self.say(question)
+        self.write(question)
         lines: list[LockedBuffer] = []
         while (line := self._read_line(deadline)) is not None:
             lines.append(line)
-            if not readable([self._descriptor], Deadline(_BURST)):
+            if not wait_readable([self._descriptor], Deadline(_PASTE_WINDOW)):
                 break
         return lines
 
@@ -89,7 +94,7 @@ class Terminal:
             termios.tcflush(self._descriptor, termios.TCIFLUSH)
 
     def restore_echo(self) -> None:
-        """Undo the `Silence` of a process that was killed at its prompt. A raw mode has no ISIG, and stays."""
+        """Undo the `NoEcho` of a process that was killed at its prompt. A raw mode has no ISIG, and stays."""
         if sys.platform == "win32":
             raise NotImplementedError
         import termios
@@ -100,15 +105,15 @@ class Terminal:
             if self.is_in_foreground and modes[3] & (silenced | termios.ISIG) == termios.ISIG:
                 modes[3] |= silenced
                 termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, modes)
-                self.say("\n")
+                self.write("\n")
 
     def close(self) -> None:
         os.close(self._descriptor)
 
-    def _read_hidden(self, deadline: Deadline, silence: Silence) -> LockedBuffer:
-        chunk = LockedBuffer(_LONGEST_LINE)
+    def _read_hidden(self, deadline: Deadline, no_echo: NoEcho) -> LockedBuffer:
+        chunk = LockedBuffer(_MAX_LINE_LENGTH)
         try:
-            with Typed() as typed:
+            with InputBuffer() as typed:
                 ended, more = False, 0
                 while not ended:
                     size = self._read(chunk, deadline)
@@ -116,8 +121,8 @@ class Terminal:
                         raise deadline.error("the prompt was not answered")
                     if not size:  # what has been typed may be half of it
                         raise CanceledError("the terminal was closed before the input was complete")
-                    if silence.resumed:  # asked anew
-                        silence.resumed = False
+                    if no_echo.resumed:  # asked anew
+                        no_echo.resumed = False
                         typed.clear()
                     at = 0
                     while at < size and not ended:
@@ -126,21 +131,21 @@ class Terminal:
                     more = size - at
                 if not typed.pasted:
                     # Read to its end, or else the shell would run the rest as commands.
-                    while more <= LONGEST and (size := self._read(chunk, Deadline(_BURST))):
+                    while more <= MAX_INPUT_SIZE and (size := self._read(chunk, Deadline(_PASTE_WINDOW))):
                         more += size
-                return typed.finished(more=not typed.pasted and more > 0)
+                return typed.finish(more=not typed.pasted and more > 0)
         finally:
             chunk.wipe()
 
     def _read_line(self, deadline: Deadline) -> LockedBuffer | None:
-        buffer = LockedBuffer(_LONGEST_LINE)
+        buffer = LockedBuffer(_MAX_LINE_LENGTH)
         try:
             size = self._read(buffer, deadline)
             if size is None:
                 raise deadline.error("the prompt was not answered")
-            if size == _LONGEST_LINE:
+            if size == _MAX_LINE_LENGTH:
                 raise TooLongError(
-                    f"a line typed at a terminal must be shorter than {_LONGEST_LINE - 1:,} bytes",
+                    f"a line typed at a terminal must be shorter than {_MAX_LINE_LENGTH - 1:,} bytes",
                     hint="pipe the value in",
                 )
             if not size or buffer.view[size - 1] != ord("\n"):  # Ctrl-D, also after a half of an answer

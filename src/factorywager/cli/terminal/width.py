@@ -6,23 +6,23 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-_NARROWEST, _WIDEST, _USUAL = 40, 200, 80  # columns
+_MIN_WIDTH, _MAX_WIDTH, _DEFAULT_WIDTH = 40, 200, 80  # columns
 _READABLE: Final = 16  # columns that a text needs beside others if it is more than twice as long
 
 _GAP: Final = 2
 _NO_CONTROLS: Final = dict.fromkeys((*range(0x20), *range(0x7F, 0xA0)))  # `wcswidth` returns -1 for them
 
 
-def columns(descriptor: int = 1) -> int:
+def terminal_width(descriptor: int = 1) -> int:
     """The width of the terminal at a descriptor, or ``$COLUMNS``; between 40 and 200."""
     try:
-        found = int(os.environ.get("COLUMNS") or os.get_terminal_size(descriptor).columns or _USUAL)
+        found = int(os.environ.get("COLUMNS") or os.get_terminal_size(descriptor).columns or _DEFAULT_WIDTH)
     except (OSError, ValueError):
-        found = _USUAL
-    return max(_NARROWEST, min(found, _WIDEST))
+        found = _DEFAULT_WIDTH
+    return max(_MIN_WIDTH, min(found, _MAX_WIDTH))
 
 
-def width(text: str) -> int:
+def display_width(text: str) -> int:
     """Columns on a terminal: ideographs and emoji take two, combining marks and control characters none."""
     if text.isascii():
         return len(text)
@@ -31,7 +31,7 @@ def width(text: str) -> int:
     return wcswidth(text.translate(_NO_CONTROLS))
 
 
-def wrapped(text: str, available: int, indent: int = 0) -> list[str]:
+def wrap_lines(text: str, available: int, indent: int = 0) -> list[str]:
     """Lines of at most ``available`` columns, broken at spaces, the further ones ``indent`` columns to the right.
 
     A command in back quotes stays whole if one line can hold it.  A longer word is left for the terminal to break, so
@@ -39,8 +39,8 @@ def wrapped(text: str, available: int, indent: int = 0) -> list[str]:
     """
     lines = [""]
     used = -1  # nothing stands before the first piece, not even a space
-    for piece in _pieces(text, available - indent):
-        size = width(piece)
+    for piece in _split_words(text, available - indent):
+        size = display_width(piece)
         if used <= indent or used + 1 + size <= available:  # another line would have no more room
             lines[-1] += piece if used < 0 else f" {piece}"
             used += 1 + size
@@ -51,7 +51,7 @@ def wrapped(text: str, available: int, indent: int = 0) -> list[str]:
     return lines
 
 
-def _pieces(text: str, available: int) -> Iterator[str]:
+def _split_words(text: str, available: int) -> Iterator[str]:
     """The words, with a command in back quotes as one of them if it fits."""
     held: list[str] = []
     quoted = False
@@ -60,70 +60,73 @@ def _pieces(text: str, available: int) -> Iterator[str]:
         quoted ^= word.count("`") % 2 == 1
         if not quoted:
             whole = " ".join(held)
-            yield from [whole] if width(whole) <= available else held
+            yield from [whole] if display_width(whole) <= available else held
             held = []
     yield from held
 
 
-def table(rows: Sequence[Sequence[str]], available: int | None, spare: Sequence[str] = ()) -> list[list[str]]:
+def layout_table(rows: Sequence[Sequence[str]], available: int | None, spare: Sequence[str] = ()) -> list[list[str]]:
     """The lines of each row, its columns aligned; no word is broken.
 
     What is wider than ``available`` loses the columns with the heads ``spare``, one after the other.  Then its cells go
     on below, broken at spaces.  If that is not enough, each row is a record: a line for each head and its cell.
     """
     columns = [list(column) for column in zip(*rows, strict=True)]
-    widths = [max(map(width, column)) for column in columns]
+    widths = [max(map(display_width, column)) for column in columns]
     if available is not None:
         for head in spare:
-            if _over(widths, available) > 0:
+            if _overflow(widths, available) > 0:
                 left = [number for number, column in enumerate(columns) if column[0] != head]
                 columns, widths = [columns[number] for number in left], [widths[number] for number in left]
-        if _over(widths, available) > 0 and not _narrow(widths, columns, available):
-            return _records(list(zip(*columns, strict=True)), available)
-    return [_lines(row, widths) for row in zip(*columns, strict=True)]
+        if _overflow(widths, available) > 0 and not _shrink_columns(widths, columns, available):
+            return _layout_as_records(list(zip(*columns, strict=True)), available)
+    return [_layout_row(row, widths) for row in zip(*columns, strict=True)]
 
 
-def _over(widths: Sequence[int], available: int) -> int:
+def _overflow(widths: Sequence[int], available: int) -> int:
     """The number of columns that the terminal lacks."""
     return sum(widths) + _GAP * (len(widths) - 1) - available
 
 
-def _narrow(widths: list[int], columns: Sequence[Sequence[str]], available: int) -> bool:
+def _shrink_columns(widths: list[int], columns: Sequence[Sequence[str]], available: int) -> bool:
     """Shrink the widest columns until the table fits. Return ``False`` if long words or `_READABLE` prevent that."""
     least = [
-        max(_READABLE if size > 2 * _READABLE else 0, *(width(word) for cell in column for word in cell.split(" ")))
+        max(
+            _READABLE if size > 2 * _READABLE else 0,
+            *(display_width(word) for cell in column for word in cell.split(" ")),
+        )
         for size, column in zip(widths, columns, strict=True)
     ]
-    if _over(least, available) > 0:
+    if _overflow(least, available) > 0:
         return False
     widths[:] = [max(each, min(size, available)) for each, size in zip(least, widths, strict=True)]
-    while _over(widths, available) > 0:
+    while _overflow(widths, available) > 0:
         widest = max((number for number, size in enumerate(widths) if size > least[number]), key=widths.__getitem__)
         widths[widest] -= 1
     return True
 
 
-def _records(rows: Sequence[Sequence[str]], available: int) -> list[list[str]]:
+def _layout_as_records(rows: Sequence[Sequence[str]], available: int) -> list[list[str]]:
     heads, *rest = rows
-    left = max(map(width, heads))
-    made: list[list[str]] = [[]]
+    left = max(map(display_width, heads))
+    result: list[list[str]] = [[]]
     for row in rest:
-        lines = [] if len(made) == 1 else [""]
+        lines = [] if len(result) == 1 else [""]
         for head, cell in zip(heads, row, strict=True):
             beside = available - _GAP - left
-            if all(width(word) <= beside for word in cell.split(" ")):
-                lines += _lines((head, cell), (left, beside))
+            if all(display_width(word) <= beside for word in cell.split(" ")):
+                lines += _layout_row((head, cell), (left, beside))
             else:
-                lines += [head, *wrapped(cell, available)]
-        made.append(lines)
-    return made
+                lines += [head, *wrap_lines(cell, available)]
+        result.append(lines)
+    return result
 
 
-def _lines(row: Sequence[str], widths: Sequence[int]) -> list[str]:
-    cells = [wrapped(cell, limit) for cell, limit in zip(row, widths, strict=True)]
-    made = []
+def _layout_row(row: Sequence[str], widths: Sequence[int]) -> list[str]:
+    cells = [wrap_lines(cell, limit) for cell, limit in zip(row, widths, strict=True)]
+    result = []
     for number in range(max(map(len, cells))):
         parts = [cell[number] if number < len(cell) else "" for cell in cells]
-        padded = (part + " " * (limit - width(part)) for part, limit in zip(parts, widths, strict=True))
-        made.append((" " * _GAP).join(padded).rstrip())
-    return made
+        padded = (part + " " * (limit - display_width(part)) for part, limit in zip(parts, widths, strict=True))
+        result.append((" " * _GAP).join(padded).rstrip())
+    return result

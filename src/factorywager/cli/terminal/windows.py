@@ -9,11 +9,11 @@ from typing import Any, Final
 from ...flow import Abandonable, Deadline
 from ...model.locked import LockedBuffer
 from ...transports.files.descriptor import open_terminal
-from .typed import Typed
+from .typed import InputBuffer
 from .windows_console import enable_raw_input, read_unit, write_utf8
 
-_BACKSPACE, _STOP, _END = "\b", "\x03", "\x1a"  # Ctrl-C and Ctrl-Z come as keys
-_TAKEN_BACK: Final = "\b \b"  # what removes a character from the screen
+_BACKSPACE, _CTRL_C, _CTRL_Z = "\b", "\x03", "\x1a"  # Ctrl-C and Ctrl-Z come as keys
+_ERASE: Final = "\b \b"  # what removes a character from the screen
 
 
 class Console:
@@ -34,7 +34,7 @@ class Console:
             os.close(self._input)
             raise
 
-    def say(self, text: str) -> None:
+    def write(self, text: str) -> None:
         write_utf8(self._screen, memoryview(text.replace("\n", "\r\n").encode("utf-8", "replace")))
 
     def ask(self, question: str, deadline: Deadline, *, hidden: bool) -> LockedBuffer | None:
@@ -48,29 +48,29 @@ class Console:
         """
         self._drain()  # what was typed before the question appeared is not an answer to it
         try:
-            with enable_raw_input(self._input), Typed() as typed:
-                self.say(question)
+            with enable_raw_input(self._input), InputBuffer() as typed:
+                self.write(question)
                 # Only by looking again and again can a key be waited for with a limit, which Wine does not notice.
                 ended = Abandonable(
                     lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
                 ).perform()
-                return typed.finished(more=self._drain() and hidden) if ended else None
+                return typed.finish(more=self._drain() and hidden) if ended else None
         finally:
-            self.say("\n")
+            self.write("\n")
 
     def ask_lines(self, question: str, deadline: Deadline) -> list[LockedBuffer]:
         """A visible line and those that are pasted with it; none at Ctrl-Z."""
         lines: list[LockedBuffer] = []
         with enable_raw_input(self._input):
-            self.say(question)
+            self.write(question)
             while not lines or self._keys.kbhit():
-                with Typed() as typed:
+                with InputBuffer() as typed:
                     read = partial(self._read, typed, hidden=False)
                     ended = Abandonable(read, deadline, "the prompt was not answered").perform()
-                    self.say("\n")
+                    self.write("\n")
                     if not ended:
                         break
-                    lines.append(typed.finished(more=False))
+                    lines.append(typed.finish(more=False))
         return lines
 
     def discard_input(self) -> None:
@@ -89,20 +89,20 @@ class Console:
             found = True
         return found
 
-    def _read(self, typed: Typed, hidden: bool) -> bool:
+    def _read(self, typed: InputBuffer, hidden: bool) -> bool:
         """Whether Enter ended the answer, and not Ctrl-Z."""
         ended = False
         while not ended:
             key = self._next()
-            if key == _STOP:
+            if key == _CTRL_C:
                 raise KeyboardInterrupt
-            if key == _END:
+            if key == _CTRL_Z:
                 return False
             before = typed.size
             for byte in key.encode("utf-8", "replace"):
                 ended = typed.add(byte)
             if not hidden and typed.size != before:
-                self.say(_TAKEN_BACK if key == _BACKSPACE else key)
+                self.write(_ERASE if key == _BACKSPACE else key)
         return True
 
     def _next(self) -> str:

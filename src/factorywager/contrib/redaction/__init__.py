@@ -24,7 +24,7 @@ def project_values() -> Mapping[str, str]:
     from ...api import project
     from ...flow import blocking
 
-    return blocking.run(project.secrets_of({}))
+    return blocking.run(project.read_declared_secrets({}))
 
 
 class Redactor:
@@ -52,8 +52,8 @@ class Redactor:
 
     def add(self, values: Mapping[str, str | Secret]) -> None:
         """Mask these values too."""
-        from ...matching.hidden import hidden
-        from ...matching.masker import Masker, Plain
+        from ...matching.hidden import list_masked_forms
+        from ...matching.masker import Masker, PurePythonFinder
 
         for name, value in values.items():
             if not isinstance(value, str | Secret):
@@ -66,8 +66,10 @@ class Redactor:
                 self._values[name] = text.encode("utf-8", "surrogatepass")
             # A masker hides one text at a time, and a signal's handler may log while another text is being searched.
             # So each takes one that is free, or a copy, and none waits.
-            masker = Masker(hidden(self._values), Plain)  # the engine of `scan` serves one thread at a time
-            masker.whole(b"")  # makes the finder ready, which all share
+            masker = Masker(
+                list_masked_forms(self._values), PurePythonFinder
+            )  # the engine of `scan` serves one thread at a time
+            masker.mask_text(b"")  # makes the finder ready, which all share
             self._maskers: tuple[Masker, list[Masker]] = masker, []
             self.sources: dict[str, str] = {}  # names of files in tracebacks, as `errors` shows them
 
@@ -89,9 +91,9 @@ class Redactor:
         local variables in their tracebacks. Any other object whose text contains a secret is replaced by that text,
         masked. An object that contains no secrets is returned as is.
         """
-        from .objects import ObjectWalk, Reading
+        from .objects import ObjectWalk, TextCollector
 
-        reading = Reading(self)
+        reading = TextCollector(self)
         reading(value)
         return ObjectWalk(self)(value) if reading.must_copy or self.finds(reading.texts) else value
 
@@ -100,9 +102,9 @@ class Redactor:
         try:
             data = "\n".join(texts).encode("utf-8", "surrogatepass")  # type: ignore[arg-type]
         except TypeError:
-            data = b"\n".join(_encoded(each) for each in texts)
+            data = b"\n".join(_to_bytes(each) for each in texts)
         if b"\x1b" in data:  # an escape sequence without an end could hide what follows
-            return any(self.bytes(each) != each for each in map(_encoded, texts))
+            return any(self.bytes(each) != each for each in map(_to_bytes, texts))
         return self.bytes(data) != data
 
     def bytes(self, data: bytes) -> bytes:
@@ -112,10 +114,10 @@ class Redactor:
             masker = free.pop()
         except IndexError:
             masker = copy(first)
-        clean = masker.whole(data)
+        clean = masker.mask_text(data)
         free.append(masker)
         return clean
 
 
-def _encoded(text: str | bytes) -> bytes:
+def _to_bytes(text: str | bytes) -> bytes:
     return text.encode("utf-8", "surrogatepass") if isinstance(text, str) else text

@@ -17,17 +17,17 @@ from traceback import format_exception
 from types import CodeType, FrameType, TracebackType
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from .objects import Likeness, ObjectWalk, attributes, fill, written
+from .objects import MaskedProxy, ObjectWalk, read_attributes, set_attributes, try_format
 
 if TYPE_CHECKING:
     from . import Redactor
 
-_OF_MODULE: Final = ("__name__", "__file__", "__loader__", "__spec__")
+_MODULE_GLOBALS: Final = ("__name__", "__file__", "__loader__", "__spec__")
 _DECORATOR: Final = "sensitive_variables_wrapper"
 _PRIVATE: Final = "*" * 20  # as Django shows it
 
 
-class Errors:
+class ExceptionCopier:
     """Makes masked copies of the exceptions in one log record.
 
     Args:
@@ -40,29 +40,29 @@ class Errors:
         self._walk = walk
         self._made: dict[int, BaseException] = {}
 
-    def likeness(self, error: BaseException, traceback: Any) -> BaseException:
+    def copy_safely(self, error: BaseException, traceback: Any) -> BaseException:
         """Copy an exception with this traceback. If that fails, return one whose message is the masked traceback."""
         try:
             return self.error(error, traceback)
         except Exception:  # noqa: BLE001 - nothing may cost a line of the log, or show a value
             text = self._redactor.text("".join(format_exception(type(error), error, traceback)))
-            return cast("BaseException", _stand_in(type(error), Exception, (text, text)))
+            return cast("BaseException", _make_proxy_exception(type(error), Exception, (text, text)))
 
     def error(self, error: BaseException, traceback: TracebackType | None) -> BaseException:
         """Copy an exception, its causes and this traceback, with secrets masked."""
         if id(error) in self._made:
             return self._made[id(error)]
-        made = self._twin(error)
+        made = self._copy_instance(error)
         made.__context__ = error.__context__ and self.error(error.__context__, error.__context__.__traceback__)
         made.__cause__ = error.__cause__ and self.error(error.__cause__, error.__cause__.__traceback__)
         made.__suppress_context__ = error.__suppress_context__
         return made.with_traceback(traceback and self._traceback(traceback))
 
-    def _twin(self, error: BaseException) -> BaseException:
+    def _copy_instance(self, error: BaseException) -> BaseException:
         """One of the same class, if it writes the same text."""
         kind = type(error)
         base: Any = next(each for each in kind.__mro__ if each.__module__ == "builtins")
-        text = self._redactor.text(written(str, error) or "")
+        text = self._redactor.text(try_format(str, error) or "")
         made: Any
         try:
             if isinstance(error, BaseExceptionGroup):
@@ -72,18 +72,20 @@ class Errors:
                 made = self._made[id(error)] = base.__new__(kind)
                 made.args = self._walk(error.args)
             self._fill(made, error)
-            if (written(str, made) or "") == text:
+            if (try_format(str, made) or "") == text:
                 return cast("BaseException", made)
         except TypeError:  # a class that is written in C
             pass
-        texts = text, self._redactor.text(written(repr, error) or "")
-        made = self._made[id(error)] = _stand_in(kind, base, texts, error, self._redactor.within)
+        texts = text, self._redactor.text(try_format(repr, error) or "")
+        made = self._made[id(error)] = _make_proxy_exception(kind, base, texts, error, self._redactor.within)
         self._fill(made, error)
         return cast("BaseException", made)
 
     def _fill(self, made: Any, error: BaseException) -> None:
         # `obj` is any object that lacks an attribute, and formatters only list its names, to suggest another one.
-        fill(made, {name: item if name == "obj" else self._walk(item) for name, item in attributes(error).items()})
+        set_attributes(
+            made, {name: item if name == "obj" else self._walk(item) for name, item in read_attributes(error).items()}
+        )
 
     def _traceback(self, traceback: TracebackType) -> TracebackType | None:
         steps = []
@@ -94,30 +96,30 @@ class Errors:
         made = None
         for step in reversed(steps):
             source = _source(self._redactor, step.tb_frame)
-            code, instruction = _code(step.tb_frame.f_code, step.tb_lasti, step.tb_lineno, source)
-            made = TracebackType(made, _frame(self._redactor, code, step.tb_frame), instruction, step.tb_lineno)
+            code, instruction = _make_code(step.tb_frame.f_code, step.tb_lasti, step.tb_lineno, source)
+            made = TracebackType(made, _make_frame(self._redactor, code, step.tb_frame), instruction, step.tb_lineno)
         return made
 
 
-def _stand_in(kind: type, base: type, texts: tuple[str, str], *forwarding: Any) -> Any:
+def _make_proxy_exception(kind: type, base: type, texts: tuple[str, str], *forwarding: Any) -> Any:
     """An exception whose class has the same name."""
     names = {
         "__module__": kind.__module__,
         "__qualname__": kind.__qualname__,
         "__reduce__": lambda self: (Exception, (str(self),)),  # no other process knows this class
     }
-    likeness: Any = type(kind.__name__, (Likeness, base), names)
+    likeness: Any = type(kind.__name__, (MaskedProxy, base), names)
     return likeness.make(texts, *forwarding)
 
 
 @lru_cache(1024)
-def _code(code: CodeType, instruction: int, line: int, source: str) -> tuple[CodeType, int]:
+def _make_code(code: CodeType, instruction: int, line: int, source: str) -> tuple[CodeType, int]:
     """A code that has an instruction at the same place, and that instruction."""
     line = max(line, 1)  # billiard writes -1 where it left frames out
     begin, end, column, end_column = next(islice(code.co_positions(), instruction // 2, None), (None,) * 4)
     if begin != line or end is None or column is None or end_column is None:
         begin, end, column, end_column = line, line, -1, -1
-    elif isinstance(source, _Source):
+    elif isinstance(source, _MaskedSource):
         column, end_column = source.column(begin, column), source.column(end, end_column)
     first = min(getattr(code, "co_firstlineno", line), line)  # from which Python counts the lines of a code
     # Only a generator has a frame without being run, and only with `await` can a code with any variables make one.
@@ -142,18 +144,18 @@ def _kind(code: CodeType) -> int:
     return getattr(code, "co_flags", 0) & CO_COROUTINE or CO_GENERATOR
 
 
-def _frame(redactor: Redactor, code: CodeType, frame: FrameType) -> FrameType:
+def _make_frame(redactor: Redactor, code: CodeType, frame: FrameType) -> FrameType:
     """A frame of this code, with the names of another frame."""
-    names = _Names(redactor, frame)
-    if isinstance(code.co_filename, _Source):
+    names = _MaskedGlobals(redactor, frame)
+    if isinstance(code.co_filename, _MaskedSource):
         names.update(__loader__=code.co_filename, __spec__=None)
-    generator = eval(code, names, _Variables(redactor, frame))  # noqa: S307 - runs nothing
+    generator = eval(code, names, _MaskedLocals(redactor, frame))  # noqa: S307 - runs nothing
     made: FrameType = generator.cr_frame if _kind(code) == CO_COROUTINE else generator.gi_frame
     generator.close()
     return made
 
 
-class _Variables(Mapping[str, Any]):
+class _MaskedLocals(Mapping[str, Any]):
     """The local variables of a frame, with secrets masked."""
 
     def __init__(self, redactor: Redactor, frame: FrameType) -> None:
@@ -163,7 +165,7 @@ class _Variables(Mapping[str, Any]):
     @cached_property
     def _items(self) -> Mapping[str, Any]:
         items = dict(getattr(self._frame, "f_locals", {}))  # billiard's frames, which Celery logs, may have none
-        private = _private(self._frame)
+        private = _find_sensitive_variables(self._frame)
         return {name: _PRIVATE if private == "__ALL__" or name in private else item for name, item in items.items()}
 
     def __getitem__(self, name: str) -> Any:
@@ -176,7 +178,7 @@ class _Variables(Mapping[str, Any]):
         return len(self._items)
 
 
-def _private(frame: FrameType | None) -> Any:
+def _find_sensitive_variables(frame: FrameType | None) -> Any:
     """Return the variables that Django's `sensitive_variables` hides. It marks a calling frame, which a copy lacks."""
     while frame is not None:
         if frame.f_code.co_name == _DECORATOR and _DECORATOR in frame.f_locals:
@@ -185,11 +187,14 @@ def _private(frame: FrameType | None) -> Any:
     return ()
 
 
-class _Names(dict[str, Any]):
-    """The global variables of a frame.  Only those of `_OF_MODULE` are listed; the others are there when asked for."""
+class _MaskedGlobals(dict[str, Any]):
+    """The global variables of a frame.
+
+    Only those of `_MODULE_GLOBALS` are listed; the others are there when asked for.
+    """
 
     def __init__(self, redactor: Redactor, frame: FrameType) -> None:
-        super().__init__({name: frame.f_globals[name] for name in _OF_MODULE if name in frame.f_globals})
+        super().__init__({name: frame.f_globals[name] for name in _MODULE_GLOBALS if name in frame.f_globals})
         self._redactor = redactor
         self._frame = frame
 
@@ -197,7 +202,7 @@ class _Names(dict[str, Any]):
         return ObjectWalk(self._redactor, self._frame.f_code.co_names)(self._frame.f_globals[name])
 
 
-class _Source(str):
+class _MaskedSource(str):
     """A file name under which `linecache` has the file's masked lines. It is also the loader that Django and Sentry
     ask.
 
@@ -212,7 +217,7 @@ class _Source(str):
         return self is other
 
     @classmethod
-    def make(cls, name: str, redactor: Redactor, lines: list[str]) -> _Source:
+    def make(cls, name: str, redactor: Redactor, lines: list[str]) -> _MaskedSource:
         """For a file with these lines."""
         made = cls(name)
         made._redactor, made._lines = redactor, [redactor.text(line) for line in lines]
@@ -233,12 +238,12 @@ class _Source(str):
 
 
 def _source(redactor: Redactor, frame: FrameType) -> str:
-    """The name of a frame's file, or a `_Source` if the file has a value."""
+    """The name of a frame's file, or a `_MaskedSource` if the file has a value."""
     name, known = frame.f_code.co_filename, redactor.sources
     if name not in known:
         lines = linecache.getlines(name, frame.f_globals)
-        known[name] = _Source.make(name, redactor, lines) if redactor.finds(["".join(lines)]) else name
+        known[name] = _MaskedSource.make(name, redactor, lines) if redactor.finds(["".join(lines)]) else name
     source = known[name]
-    if isinstance(source, _Source):
+    if isinstance(source, _MaskedSource):
         source.put()
     return source

@@ -15,7 +15,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from . import Redactor
-from .records import without_values
+from .records import redact_record
 
 redactor: Final = Redactor({})  # of all hooks
 _reporting: Final = WeakSet([redactor])  # those whose values no report of a failed handler shows
@@ -32,7 +32,7 @@ def install() -> None:
         (threading, "excepthook", _thread_excepthook),
         (traceback, "print_exc", _print_exc),  # socketserver and wsgiref use it; multiprocessing, when a child ends
     ):
-        _put(owner, name, make)
+        _wrap(owner, name, make)
     install_reports(redactor)
 
 
@@ -42,10 +42,10 @@ def install_reports(hiding: Redactor) -> None:
     Python adds the exception that is being logged, whatever record the handler got.
     """
     _reporting.add(hiding)
-    _put(logging.Handler, "handleError", _handle_error)
+    _wrap(logging.Handler, "handleError", _handle_error)
 
 
-def _put(owner: Any, name: str, make: Callable[..., Any]) -> None:
+def _wrap(owner: Any, name: str, make: Callable[..., Any]) -> None:
     present = getattr(owner, name)
     if present not in _hooks:
         hook = wraps(present)(make(present))
@@ -54,7 +54,7 @@ def _put(owner: Any, name: str, make: Callable[..., Any]) -> None:
 
 
 def _handle(present: Callable[..., Any]) -> Callable[..., Any]:
-    return lambda handler, record: present(handler, without_values(redactor, record))
+    return lambda handler, record: present(handler, redact_record(redactor, record))
 
 
 def _handle_error(present: Callable[..., Any]) -> Callable[..., Any]:
@@ -63,7 +63,7 @@ def _handle_error(present: Callable[..., Any]) -> Callable[..., Any]:
         for each in tuple(_reporting) if info[1] is not None else ():
             info = each.within(info)
         frames = sys.exc_info()[2]  # from these, logging finds the line that logged
-        _handling(info[1], frames, lambda: present(handler, record))
+        _call_while_handling(info[1], frames, lambda: present(handler, record))
 
     return hook
 
@@ -71,12 +71,12 @@ def _handle_error(present: Callable[..., Any]) -> Callable[..., Any]:
 def _print_exc(present: Callable[..., Any]) -> Callable[..., Any]:
     def hook(*args: Any, **options: Any) -> None:
         _, error, frames = redactor.within(sys.exc_info())
-        _handling(error, frames, lambda: present(*args, **options))
+        _call_while_handling(error, frames, lambda: present(*args, **options))
 
     return hook
 
 
-def _handling(error: BaseException | None, frames: TracebackType | None, report: Callable[[], None]) -> None:
+def _call_while_handling(error: BaseException | None, frames: TracebackType | None, report: Callable[[], None]) -> None:
     """Call this function while this exception is being handled."""
     if error is None:
         report()

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from . import Redactor
-    from .errors import Errors
+    from .errors import ExceptionCopier
 
-_MOST: Final = 100_000  # objects that are searched one by one; a structure beyond them is searched as one text
-_DEEPEST: Final = 50  # structures within each other, likewise
+_MAX_OBJECTS: Final = 100_000  # objects that are searched one by one; a structure beyond them is searched as one text
+_MAX_DEPTH: Final = 50  # structures within each other, likewise
 _ITEMS: Final = 1_000  # of a mapping that is no dict, and may be endless
 _SMALL: Final = 1_000  # a number below it has fewer digits than the shortest value that is hidden
 
@@ -24,7 +24,7 @@ _SMALL: Final = 1_000  # a number below it has fewer digits than the shortest va
 _FIELDS: Final = ("__dataclass_fields__", "__attrs_attrs__", "__pydantic_fields__", "__struct_fields__")
 
 
-class Likeness:
+class MaskedProxy:
     """A proxy for an object, which masks secrets in its `str`, its `repr` and the attributes that it forwards.
 
     So a formatter that asks for ``record.request.META`` still gets it.
@@ -57,7 +57,7 @@ class Likeness:
         return self.__clean(self.__of[key])
 
 
-class Text(Likeness, str):
+class MaskedText(MaskedProxy, str):
     """A `MaskedProxy` that is a string, and that formatters can also write where they expect a number."""
 
     def __format__(self, form: str) -> str:
@@ -95,10 +95,10 @@ class ObjectWalk:
         self.must_copy = False
         self._redactor = redactor
         self._names = names
-        self._left = _MOST
+        self._left = _MAX_OBJECTS
         self._depth = 0
         self._copies: dict[int, tuple[Any, Any]] = {}  # by the identity of what was copied, which is kept alive
-        self._errors: Errors | None = None
+        self._errors: ExceptionCopier | None = None
 
     def __call__(self, value: Any) -> Any:
         kind = type(value)
@@ -129,14 +129,14 @@ class ObjectWalk:
     def error(self, error: BaseException, traceback: Any) -> BaseException:
         """The replacement of an exception with this traceback."""
         if self._errors is None:
-            from .errors import Errors
+            from .errors import ExceptionCopier
 
-            self._errors = Errors(self._redactor, self)
-        return self._errors.likeness(error, traceback)
+            self._errors = ExceptionCopier(self._redactor, self)
+        return self._errors.copy_safely(error, traceback)
 
     def _any(self, value: Any) -> Any:
         is_structure = isinstance(value, dict | list | tuple | set | frozenset | deque)
-        if self._depth > _DEEPEST or (is_structure and len(value) > self._left):
+        if self._depth > _MAX_DEPTH or (is_structure and len(value) > self._left):
             return self._object(value)
         match value:
             case str() | int() | float() | Enum():
@@ -156,7 +156,7 @@ class ObjectWalk:
             case set() | frozenset():
                 members = list(value)
                 items = list(map(self, members))
-                clean = value if _same(items, members) else type(value)(items)
+                clean = value if _are_identical(items, members) else type(value)(items)
             case BaseException():
                 clean = self.error(value, value.__traceback__)
             case _:
@@ -185,7 +185,7 @@ class ObjectWalk:
         self._copies[id(value)] = value, made
         for at, item in enumerate(value):
             made[at] = self(item)
-        return value if _same(made, value) else made
+        return value if _are_identical(made, value) else made
 
     def _tuple(self, value: tuple[Any, ...]) -> Any:
         match value:
@@ -195,29 +195,29 @@ class ObjectWalk:
                 items = [type(made), made, made.__traceback__]
             case _:
                 items = list(map(self, value))
-        return value if _same(items, value) else tuple.__new__(type(value), items)
+        return value if _are_identical(items, value) else tuple.__new__(type(value), items)
 
     def _record(self, value: Any) -> Any:
         """Dataclasses and the like, which some formatters write field by field; or any other object."""
         kind = type(value)
         fields = next((getattr(kind, each) for each in _FIELDS if hasattr(kind, each)), ())
         names = {each if isinstance(each, str) else each.name for each in fields}
-        items = attributes(value) if names else {}
+        items = read_attributes(value) if names else {}
         clean = {name: self(item) if name in names else item for name, item in items.items()}
-        must_copy = not _same(clean.values(), items.values())
+        must_copy = not _are_identical(clean.values(), items.values())
         if (
             must_copy and self._names is None and not hasattr(kind, "__del__")
         ):  # which would end what both objects share
             made = object.__new__(kind)
-            fill(made, clean)
+            set_attributes(made, clean)
             if self._object(made) is made:
                 return made
         return self._object(value, must_copy=must_copy)
 
     def _object(self, value: Any, *, must_copy: bool = False) -> Any:
         """The object itself if its texts have no value."""
-        text = written(str, value)
-        shown = text if getattr(type(value), "__str__", None) is object.__str__ else written(repr, value)
+        text = try_format(str, value)
+        shown = text if getattr(type(value), "__str__", None) is object.__str__ else try_format(repr, value)
         if text is None or shown is None:
             return self._unreadable(value)
         clean = self.text(text)
@@ -226,13 +226,13 @@ class ObjectWalk:
             must_copy = must_copy or self(value.value) is not value.value
         elif isinstance(value, Mapping) and not isinstance(value, dict):
             items = [each for item in islice(value.items(), _ITEMS) for each in item]
-            must_copy = must_copy or not _same(map(self, items), items)
+            must_copy = must_copy or not _are_identical(map(self, items), items)
         is_data = isinstance(value, str | int | float | Enum)
         if texts == (text, shown) and not must_copy and (is_data or self._names is None):
             return value
         if self._names is None:
-            return Text.make(texts, value, self._redactor.within)
-        made = Likeness.make(texts, value, self._redactor.within)
+            return MaskedText.make(texts, value, self._redactor.within)
+        made = MaskedProxy.make(texts, value, self._redactor.within)
         has = getattr(value, "__dict__", {})
         vars(made).update({name: self(has[name]) for name in self._names if name in has})
         return made
@@ -240,10 +240,10 @@ class ObjectWalk:
     def _unreadable(self, value: Any) -> Any:
         """A text as Python writes it in tracebacks: the object's own methods fail, and the line would be lost."""
         self.must_copy = True
-        return Text.make((f"<unprintable {type(value).__name__} object>",) * 2)
+        return MaskedText.make((f"<unprintable {type(value).__name__} object>",) * 2)
 
 
-class Reading(ObjectWalk):
+class TextCollector(ObjectWalk):
     """Changes nothing, and lists the texts that a formatter could write.
 
     Attributes:
@@ -272,7 +272,7 @@ class Reading(ObjectWalk):
         return error
 
 
-def attributes(value: Any) -> dict[str, Any]:
+def read_attributes(value: Any) -> dict[str, Any]:
     """An object's attributes, read without its own methods, which may ask a database."""
     found = {}
     for kind in type(value).__mro__:
@@ -283,7 +283,7 @@ def attributes(value: Any) -> dict[str, Any]:
     return {**found, **getattr(value, "__dict__", {})}
 
 
-def fill(made: Any, items: Mapping[str, Any]) -> None:
+def set_attributes(made: Any, items: Mapping[str, Any]) -> None:
     """Give an object these attributes, in the same way."""
     for name, item in items.items():
         slot = next((vars(kind)[name] for kind in type(made).__mro__ if name in vars(kind)), None)
@@ -296,7 +296,7 @@ def fill(made: Any, items: Mapping[str, Any]) -> None:
             vars(made)[name] = item
 
 
-def written(function: Callable[[Any], str], value: Any) -> str | None:
+def try_format(function: Callable[[Any], str], value: Any) -> str | None:
     """The text that a formatter gets from `str` or `repr`; ``None`` if the object's own method fails."""
     try:
         return function(value)
@@ -304,5 +304,5 @@ def written(function: Callable[[Any], str], value: Any) -> str | None:
         return None
 
 
-def _same(items: Iterable[Any], others: Iterable[Any]) -> bool:
+def _are_identical(items: Iterable[Any], others: Iterable[Any]) -> bool:
     return all(map(is_, items, others))

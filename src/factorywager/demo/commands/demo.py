@@ -10,27 +10,27 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ... import __version__
-from ...cli.options import RehearsedOptions
-from ...cli.output import BOLD, CYAN, name_program, painted
+from ...cli.options import DryRunOptions
+from ...cli.output import BOLD, CYAN, adapt_program_name, colorize
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.terminal.interrupts import cleaning_up
-from ...cli.terminal.width import columns
-from .sandbox import ENTRIES, Sandbox
+from ...cli.terminal.interrupts import guarantee_cleanup
+from ...cli.terminal.width import terminal_width
+from .sandbox import ENTRIES, ExampleProject
 
 if TYPE_CHECKING:
     from ...health.commands.documents import Demonstrated, SceneShown
 
 _INDENT: Final = "  "
 
-_NEXT: Final = """
+_NEXT_STEPS: Final = """
 The example project has been deleted. To get started in your own project:
   fw import              move the secrets out of .env
   fw run -- npm start    run your app with its secrets
 For more, run `fw help` or read docs/start/ in the repository."""
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 
@@ -62,25 +62,25 @@ _SCENES: Final = (
 
 
 def run(session: Session, options: Options) -> Result[Demonstrated]:
-    sandbox = Sandbox(session)
+    sandbox = ExampleProject(session)
     output = session.output
-    output.stream(painted(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD))
+    output.stream(colorize(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD))
     scenes: list[SceneShown] = []
 
     def play() -> None:
         for scene in _SCENES:
-            output.stream(f"\n{scene.title}:\n{_INDENT}$ {painted(name_program(scene.command), CYAN)}")
+            output.stream(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
             said = [] if options.dry_run else sandbox.run(scene.command)
             for line in said:
-                output.stream("\n".join(_wrapped(line)))
+                output.stream("\n".join(_wrap_line(line)))
             scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": said})
 
     if options.dry_run:
-        sandbox.rehearse()
+        sandbox.check_writable()
         play()
     else:
-        with cleaning_up(sandbox.clear):
-            sandbox.make()
+        with guarantee_cleanup(sandbox.clear):
+            sandbox.create()
             play()
     return Result(
         lambda: {
@@ -90,15 +90,15 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
             "deleted": 0 if options.dry_run else len(ENTRIES),
             "dry_run": options.dry_run,
         },
-        text=None if options.dry_run else name_program(_NEXT),
+        text=None if options.dry_run else adapt_program_name(_NEXT_STEPS),
         note="dry run: no commands were run and nothing was stored" if options.dry_run else (),
     )
 
 
-def _wrapped(line: str) -> list[str]:
+def _wrap_line(line: str) -> list[str]:
     return wrap(
         line,
-        columns(),
+        terminal_width(),
         initial_indent=_INDENT,
         subsequent_indent=2 * _INDENT,
         break_long_words=False,

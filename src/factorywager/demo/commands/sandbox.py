@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Final
 from ...errors import CorruptError, DeadlineError, FallbackWarning, PlatformError, StoreError
 from ...flow import Deadline
 from ...model import Ref, Secret
-from ...model.ref import DEMO, VAULT, throwaway
+from ...model.ref import DEMO, VAULT, make_temporary_service
 from ...model.reference import Reference
 from ...model.settings import HISTORY, HOME, INTERACTIVE, PREFIX, SERVICE, STORE, Settings
 from ...stores.vault.store import VaultStore
 from ...stores.vault.wire import Mode, decode_header
-from ...transports.child import Child
+from ...transports.child import ChildProcess
 from ...transports.files.descriptor import PLAIN
 from ...transports.processes import Command
 
@@ -45,13 +45,13 @@ for name in ("DATABASE_URL", "API_TOKEN", "PORT"):
 ENTRIES: Final = ("database-url", "api-token")  # what `import` makes of the file
 
 # These are a file of the user's, or end with a process: a vault in the folder serves in their place.
-_REPLACED: Final = ("vault", "team", "memory")
+_STORES_REPLACED_BY_VAULT: Final = ("vault", "team", "memory")
 
-_OPERATIONS: Final = 20  # that a command asks of the store one after the other, at most
-_PATIENCE: Final = 5.0  # seconds that a command has to finish what it does, if the user interrupts it
+_MAX_OPERATIONS: Final = 20  # that a command asks of the store one after the other, at most
+_INTERRUPT_GRACE: Final = 5.0  # seconds that a command has to finish what it does, if the user interrupts it
 
 
-class Sandbox:
+class ExampleProject:
     """One project, whose entries are in a service with a random name.
 
     Attributes:
@@ -64,14 +64,14 @@ class Sandbox:
 
     def __init__(self, session: Session) -> None:
         session.settings = session.settings.under(history="0")  # or what is deleted would be kept
-        self.service = throwaway(DEMO)
+        self.service = make_temporary_service(DEMO)
         self._session = session
         self._operations = session.operations.internally("demonstration")
         self._refs = [Ref(self.service, name) for name in ENTRIES]
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", FallbackWarning)  # it is about the user's own vault
             self.store = session.run(self._operations.serving(self._operations.terms())).name
-        self._has_vault = self.store in _REPLACED
+        self._has_vault = self.store in _STORES_REPLACED_BY_VAULT
         if self._has_vault:
             self.store = "vault"
         else:
@@ -82,12 +82,12 @@ class Sandbox:
         self._project = self._folder / "blog"
         self._home = self._folder / "home"
 
-    def rehearse(self) -> None:
+    def check_writable(self) -> None:
         """Raise the error that `run` would get from the store, as far as a dry run can tell."""
         if not self._has_vault:
             self._session.run(self._operations.set(self._refs[0], Secret("made up")))
 
-    def make(self) -> None:
+    def create(self) -> None:
         """Write the project's files, and make the vault if one is needed."""
         try:
             self._folder.mkdir(0o700)
@@ -95,7 +95,7 @@ class Sandbox:
             for name, text in _FILES.items():
                 (self._project / name).write_text(text, "utf-8")
         except OSError as error:
-            raise PLAIN.of(error, str(self._folder), "write to") from None
+            raise PLAIN.translate(error, str(self._folder), "write to") from None
         if self._has_vault:
             vault = VaultStore(self._home, settings=Settings({}))
             self._session.run(vault.admin.init(Mode.KEY_FILE, self._operations.terms()))
@@ -112,28 +112,28 @@ class Sandbox:
             return (self._project / words[0]).read_text("utf-8").splitlines()
         words = [sys.executable if word == "python3" else word for word in words]
         argv = [sys.executable, "-m", "factorywager", "--timeout", str(self._session.options.timeout), *words]
-        status, lines = self._finish(Command(argv, self._environment(), str(self._project)))
+        status, lines = self._run_to_completion(Command(argv, self._build_environment(), str(self._project)))
         if status:
             said = {label: text for label, _, text in (each.partition(": ") for each in lines)}
             why = said.get("error", f"exit status {status}")
             raise PlatformError(f"`{line}` failed: {why}", hint=said.get("hint", "run `fw doctor`"))
         return lines
 
-    def _finish(self, command: Command) -> tuple[int, list[str]]:
+    def _run_to_completion(self, command: Command) -> tuple[int, list[str]]:
         """The command's exit status, and all that it prints."""
-        deadline = Deadline(_OPERATIONS * self._session.options.timeout)
+        deadline = Deadline(_MAX_OPERATIONS * self._session.options.timeout)
         printed, chunk = bytearray(), memoryview(bytearray(1 << 16))
-        with Child(command, together=True) as child:
+        with ChildProcess(command, merge_stderr=True) as child:
             try:
                 while size := child.read(chunk, deadline):
                     printed += chunk[:size]
                 return child.wait(deadline), printed.decode("utf-8", "replace").splitlines()
             except KeyboardInterrupt:
                 with suppress(DeadlineError):  # what it has asked of the store could be done after our cleaning
-                    child.wait(Deadline(_PATIENCE))
+                    child.wait(Deadline(_INTERRUPT_GRACE))
                 raise
 
-    def _environment(self) -> dict[str, str]:
+    def _build_environment(self) -> dict[str, str]:
         """The user's, with this store and service, and without a place of the user's to write to.
 
         The commands find this program where this process has found it.
@@ -160,7 +160,7 @@ class Sandbox:
         Raises:
             StoreError: the store stopped answering; warnings name the entries that may be left over.
         """
-        left = [] if self._has_vault else [*self._refs, *self._keys()]
+        left = [] if self._has_vault else [*self._refs, *self._list_vault_keys()]
         rmtree(self._folder, ignore_errors=True)
         if self._folder.exists():
             self._session.output.warning(f"cannot remove {self._folder}")
@@ -174,7 +174,7 @@ class Sandbox:
                 self._session.output.warning(f"{ref} may not have been deleted; run `{delete} {Reference(ref)}`")
             raise
 
-    def _keys(self) -> Iterator[Ref]:
+    def _list_vault_keys(self) -> Iterator[Ref]:
         """The entries that open the records of the migration, also those of a command that was killed."""
         for path in self._home.rglob("*.header"):
             with suppress(CorruptError):  # it was being written, and its key is stored after that

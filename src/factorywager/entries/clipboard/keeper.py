@@ -22,21 +22,21 @@ from ...flow import Deadline
 from ...model import Secret
 from ...model.home import state_directory
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import read_into, silence
+from ...transports.files.descriptor import read_into, redirect_to_null
 from ...transports.files.private import discard, make_directory
-from ...transports.files.reading import read_found
-from ...transports.files.writing import write_over
-from ...transports.libc import leave_no_dump
+from ...transports.files.reading import read_regular_file
+from ...transports.files.writing import write_atomically
+from ...transports.libc import disable_core_dumps
 
 DONE: Final = b"copied"
-_PATIENCE: Final = 10.0  # seconds for our parent to hand over the value
-_LOOK: Final = 1.0  # seconds between checks for a later copy
+_INPUT_TIMEOUT: Final = 10.0  # seconds for our parent to hand over the value
+_POLL_INTERVAL: Final = 1.0  # seconds between checks for a later copy
 
 # the variables that identify a clipboard
-_PLACES: Final = ("WAYLAND_DISPLAY", "DISPLAY", "TMUX", "STY", "SSH_TTY")
+_CLIPBOARD_VARIABLES: Final = ("WAYLAND_DISPLAY", "DISPLAY", "TMUX", "STY", "SSH_TTY")
 
 
-class Mark:
+class ValueFingerprint:
     """A hash with a random key of its own: enough to recognize a value, and not enough to know it."""
 
     def __init__(self, value: Secret) -> None:
@@ -44,7 +44,7 @@ class Mark:
         with value.bytes as view:
             self._sum = self._hash(view)
 
-    def fits(self, found: bytes) -> bool:
+    def matches(self, found: bytes) -> bool:
         """Whether ``found`` is the value; some programs print a newline behind it."""
         return any(compare_digest(self._hash(each), self._sum) for each in (found, found.removesuffix(b"\n")))
 
@@ -71,14 +71,14 @@ class Clipboard(Protocol):
         """Let time pass; returns whether the clipboard can be reached for longer."""
         ...
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         """Whether the value is still there, as far as that can be known."""
         ...
 
     def empty(self) -> None: ...
 
 
-def _program(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
+def _make_program_opener(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
     def make(environment: Mapping[str, str]) -> Clipboard:
         from .programs import ProgramClipboard
 
@@ -87,7 +87,7 @@ def _program(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
     return make
 
 
-def _wayland(environment: Mapping[str, str]) -> Clipboard:
+def _open_wayland(environment: Mapping[str, str]) -> Clipboard:
     if sys.platform != "win32":
         from .wayland import WaylandClipboard
 
@@ -95,13 +95,13 @@ def _wayland(environment: Mapping[str, str]) -> Clipboard:
     raise NotImplementedError
 
 
-def _terminal(environment: Mapping[str, str]) -> Clipboard:
-    from .terminal import made
+def _open_terminal(environment: Mapping[str, str]) -> Clipboard:
+    from .terminal import open_terminal_clipboard
 
-    return made(environment)
+    return open_terminal_clipboard(environment)
 
 
-def _windows(_: Mapping[str, str]) -> Clipboard:
+def _open_windows(_: Mapping[str, str]) -> Clipboard:
     from .windows import WindowsClipboard
 
     return WindowsClipboard()
@@ -114,15 +114,15 @@ def _open_macos(_: Mapping[str, str]) -> Clipboard:
 
 
 KINDS: Final[Mapping[str, Callable[[Mapping[str, str]], Clipboard]]] = {
-    **{name: _program(name) for name in ("xclip", "xsel", "powershell", "termux")},
-    "wayland": _wayland,
-    "terminal": _terminal,
-    "windows": _windows,
+    **{name: _make_program_opener(name) for name in ("xclip", "xsel", "powershell", "termux")},
+    "wayland": _open_wayland,
+    "terminal": _open_terminal,
+    "windows": _open_windows,
     "macos": _open_macos,
 }
 
 
-class Turn:
+class LatestCopyMarker:
     """A file with a random token that identifies the latest copy to a clipboard. It reveals nothing about the value.
 
     The latest copy's process clears the clipboard, and the others exit. If the file cannot be written, each process
@@ -131,7 +131,7 @@ class Turn:
 
     def __init__(self, kind: str, environment: Mapping[str, str]) -> None:
         self._own = os.urandom(16).hex().encode()
-        place = " ".join([kind, *(environment.get(name, "") for name in _PLACES)])
+        place = " ".join([kind, *(environment.get(name, "") for name in _CLIPBOARD_VARIABLES)])
         state = state_directory(environment)
         self._path = state and os.path.join(state, "clipboard", f"{crc32(place.encode(errors='replace')):08x}")
 
@@ -140,7 +140,7 @@ class Turn:
         if self._path:
             try:
                 make_directory(os.path.dirname(self._path))
-                write_over(self._path, self._own, 0o600)
+                write_atomically(self._path, self._own, 0o600)
             except (FactoryWagerError, OSError):
                 self._path = None
 
@@ -149,7 +149,7 @@ class Turn:
         if not self._path:
             return True
         try:
-            return read_found(self._path, 64) == self._own
+            return read_regular_file(self._path, 64) == self._own
         except FileNotFoundError:  # the process of a later copy has ended
             return False
         except OSError:
@@ -163,38 +163,40 @@ class Turn:
 
 def main() -> None:
     """Copy what standard input has, confirm that, and stay until the time is over."""
-    leave_no_dump()
+    disable_core_dumps()
     kind, seconds = sys.argv[1], int(sys.argv[2])
-    value = _given()
+    value = _read_value()
     try:
         clipboard = KINDS[kind](os.environ)
         clipboard.put(value)
-        mark = Mark(value)
+        fingerprint = ValueFingerprint(value)
     except FactoryWagerError as error:
         os.write(1, f"{error.message}\n{error.hint or ''}".encode(errors="replace"))
         return
     finally:
         value.wipe()
-    turn = Turn(kind, os.environ)
-    turn.take()  # before our parent ends, after which the user may copy again
+    marker = LatestCopyMarker(kind, os.environ)
+    marker.take()  # before our parent ends, after which the user may copy again
     os.write(1, DONE)
-    silence(0, 1, 2)
+    redirect_to_null(0, 1, 2)
     try:
-        _keep(clipboard, mark, seconds, turn)
+        _wait_and_clear(clipboard, fingerprint, seconds, marker)
     finally:
-        turn.end()
+        marker.end()
 
 
-def _keep(clipboard: Clipboard, mark: Mark, seconds: int, turn: Turn) -> None:
+def _wait_and_clear(
+    clipboard: Clipboard, fingerprint: ValueFingerprint, seconds: int, marker: LatestCopyMarker
+) -> None:
     """Wait until the time is over, then empty the clipboard; with 0 seconds, only serve it."""
     end = _now() + seconds if seconds else math.inf
     while (seconds or clipboard.serves) and (left := end - _now()) > 0:
-        reachable = clipboard.wait(min(left, _LOOK))
-        if not turn.is_ours():
+        reachable = clipboard.wait(min(left, _POLL_INTERVAL))
+        if not marker.is_ours():
             return  # a later copy: its process empties the clipboard
         if not reachable:
             break
-    if seconds and clipboard.holds(mark):
+    if seconds and clipboard.holds(fingerprint):
         clipboard.empty()
 
 
@@ -207,8 +209,8 @@ def _now() -> float:
     return time.monotonic()
 
 
-def _given() -> Secret:
-    deadline = Deadline(_PATIENCE)
+def _read_value() -> Secret:
+    deadline = Deadline(_INPUT_TIMEOUT)
     length = memoryview(bytearray(8))
     _fill(length, deadline)
     buffer = LockedBuffer(int.from_bytes(length, "big"))

@@ -17,7 +17,7 @@ from ...errors import PlatformError
 
 if TYPE_CHECKING:
     from ...model import Secret
-    from .keeper import Mark
+    from .keeper import ValueFingerprint
 
 # Absolute, on a volume that macOS seals. dlsym(3) also finds the Objective-C runtime through it, as a dependency.
 _APPKIT: Final = "/System/Library/Frameworks/AppKit.framework/AppKit"
@@ -92,13 +92,13 @@ class MacClipboard:
         time.sleep(seconds)
         return True
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         """The text is read only after a change: a clipboard manager may have put the same text there again."""
         with self._open_pasteboard() as pasteboard:
             if self._send(pasteboard, "changeCount") == self._change_count:
                 return True
             text = self._send(pasteboard, "stringForType:", self._create_string(_TEXT))
-            return bool(text) and mark.fits(self._send(text, "UTF8String") or b"")
+            return bool(text) and fingerprint.matches(self._send(text, "UTF8String") or b"")
 
     def empty(self) -> None:
         with self._open_pasteboard() as pasteboard:

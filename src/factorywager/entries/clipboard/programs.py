@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import FactoryWagerError, PlatformError
 from ...flow import Deadline
-from ...transports.detached import hand_over
-from ...transports.processes import Command, Run, find
+from ...transports.detached import run_with_input
+from ...transports.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
     from ...model import Secret
-    from .keeper import Mark
+    from .keeper import ValueFingerprint
 
-_PATIENCE: Final = 8.0  # seconds; termux-clipboard-set waits for ever if the app Termux:API is not installed
-_LONGEST: Final = 4 << 20  # bytes that are read back; a longer text is not ours
+_TIMEOUT: Final = 8.0  # seconds; termux-clipboard-set waits for ever if the app Termux:API is not installed
+_MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is not ours
 
 
 class ClipboardCommands(NamedTuple):
@@ -38,10 +38,10 @@ class ClipboardCommands(NamedTuple):
 
 
 # Windows keeps a history of its clipboard, and copies it to the user's other machines, unless this format is there too.
-_PRIVATELY: Final = "ExcludeClipboardContentFromMonitorProcessing"
+_EXCLUDE_FORMAT: Final = "ExcludeClipboardContentFromMonitorProcessing"
 _POWERSHELL: Final = ("powershell.exe", "-NoProfile", "-NonInteractive", "-Sta", "-Command")
 
-LINES: Final[Mapping[str, ClipboardCommands]] = {
+CLIPBOARD_COMMANDS: Final[Mapping[str, ClipboardCommands]] = {
     # When an X11 program ends, GNOME keeps what it had copied.  So these empty the clipboard, and are not killed.
     "xclip": ClipboardCommands(("xclip", "-selection", "clipboard"), ("xclip", "-selection", "clipboard", "-o")),
     "xsel": ClipboardCommands(
@@ -56,7 +56,7 @@ LINES: Final[Mapping[str, ClipboardCommands]] = {
             "$bytes = New-Object IO.MemoryStream; [Console]::OpenStandardInput().CopyTo($bytes); "
             "Add-Type -AssemblyName System.Windows.Forms; $data = New-Object Windows.Forms.DataObject; "
             "$data.SetText([Text.Encoding]::UTF8.GetString($bytes.ToArray())); "
-            f"$data.SetData('{_PRIVATELY}', $false, (New-Object IO.MemoryStream(, [byte[]](0, 0, 0, 0)))); "
+            f"$data.SetData('{_EXCLUDE_FORMAT}', $false, (New-Object IO.MemoryStream(, [byte[]](0, 0, 0, 0)))); "
             "[Windows.Forms.Clipboard]::SetDataObject($data, $true)",
         ),
         (
@@ -75,7 +75,7 @@ class ProgramClipboard:
     serves = False  # the copy program keeps running by itself if it needs to
 
     def __init__(self, name: str, environment: Mapping[str, str]) -> None:
-        self._lines = LINES[name]
+        self._lines = CLIPBOARD_COMMANDS[name]
         self._environment = environment
 
     def put(self, value: Secret) -> None:
@@ -91,10 +91,10 @@ class ProgramClipboard:
         time.sleep(seconds)
         return True
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         try:
-            run = Run(self._command(self._lines.paste), Deadline(_PATIENCE), longest=_LONGEST)
-            return mark.fits(run.perform().output)
+            run = RunProcess(self._command(self._lines.paste), Deadline(_TIMEOUT), longest=_MAX_READ_SIZE)
+            return fingerprint.matches(run.perform().output)
         except FactoryWagerError:  # the display is gone, or something else than a text is there
             return False
 
@@ -102,9 +102,9 @@ class ProgramClipboard:
         self._run(self._lines.empty or self._lines.copy, memoryview(b""))
 
     def _run(self, line: Sequence[str], given: memoryview) -> None:
-        status = hand_over(self._command(line), given, Deadline(_PATIENCE))
+        status = run_with_input(self._command(line), given, Deadline(_TIMEOUT))
         if status:
             raise PlatformError(f"cannot access the clipboard: {line[0]} exited with status {status}")
 
     def _command(self, line: Sequence[str]) -> Command:
-        return Command([find(line[0], self._environment), *line[1:]], self._environment)
+        return Command([find_program(line[0], self._environment), *line[1:]], self._environment)

@@ -18,25 +18,25 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import PlatformError, TooLongError
 from ...flow import Deadline
-from ...transports.detached import hand_over
-from ...transports.files.descriptor import readable
+from ...transports.detached import run_with_input
+from ...transports.files.descriptor import wait_readable
 from ...transports.files.private import write_all
-from ...transports.processes import Command, Run, find
+from ...transports.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
     from ...model import Secret
-    from .keeper import Mark
+    from .keeper import ValueFingerprint
 
-_LONGEST: Final = 74_994  # bytes, which become 100,000 with the sequence: what terminals take at least
+_MAX_VALUE_SIZE: Final = 74_994  # bytes, which become 100,000 with the sequence: what terminals take at least
 _PIECE: Final = 250  # bytes of a sequence that the oldest screen passes on at once
-_PATIENCE: Final = 5.0  # seconds for tmux
+_TMUX_TIMEOUT: Final = 5.0  # seconds for tmux
 
 # tmux's command lines: what it knows of its terminals; and a buffer that goes to the clipboard, and is deleted at once
-_TERMINALS, _HAS_ONE = ("show-messages", "-T"), b"Ms: (string)"
+_TERMINALS, _CLIPBOARD_CAPABILITY = ("show-messages", "-T"), b"Ms: (string)"
 _COPY: Final = ("load-buffer", "-w", "-b", "factorywager", "-", ";", "delete-buffer", "-b", "factorywager")
 
 
-def made(environment: Mapping[str, str]) -> TerminalClipboard:
+def open_terminal_clipboard(environment: Mapping[str, str]) -> TerminalClipboard:
     """The clipboard of the terminal that is our standard error."""
     return (TmuxClipboard if environment.get("TMUX") else TerminalClipboard)(environment)
 
@@ -63,15 +63,17 @@ class TerminalClipboard:
             TooLongError: no terminal takes it.
             PlatformError: the terminal cannot be written to.
         """
-        if len(value) > _LONGEST:
-            raise TooLongError(f"the value is too long for the terminal's clipboard (the limit is {_LONGEST:,} bytes)")
+        if len(value) > _MAX_VALUE_SIZE:
+            raise TooLongError(
+                f"the value is too long for the terminal's clipboard (the limit is {_MAX_VALUE_SIZE:,} bytes)"
+            )
         with value.bytes as view:
             self._send(view)
 
     def wait(self, seconds: float) -> bool:
         """Let time pass.  At logout we let go of the terminal, for which some programs wait."""
         if self._end is not None:
-            return not readable([self._end], Deadline(seconds))
+            return not wait_readable([self._end], Deadline(seconds))
         time.sleep(seconds)
         try:
             os.kill(self._shell, 0)
@@ -81,7 +83,7 @@ class TerminalClipboard:
             pass
         return True
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         """Always true: a terminal does not answer."""
         return True
 
@@ -111,14 +113,17 @@ class TmuxClipboard(TerminalClipboard):
     def _send(self, value: memoryview) -> None:
         if not value:
             return  # tmux has no empty buffers
-        tmux, deadline = find("tmux", self._environment), Deadline(_PATIENCE)
-        if _HAS_ONE not in Run(Command([tmux, *_TERMINALS], self._environment), deadline).perform().output:
+        tmux, deadline = find_program("tmux", self._environment), Deadline(_TMUX_TIMEOUT)
+        if (
+            _CLIPBOARD_CAPABILITY
+            not in RunProcess(Command([tmux, *_TERMINALS], self._environment), deadline).perform().output
+        ):
             raise PlatformError(
                 "tmux reports that your terminal has no clipboard support",
                 hint="if your terminal supports OSC 52, run `tmux set -as terminal-features ',*:clipboard'`, then "
                 "detach and reattach",
             )
-        if hand_over(Command([tmux, *_COPY], self._environment), value, deadline):
+        if run_with_input(Command([tmux, *_COPY], self._environment), value, deadline):
             raise PlatformError(
                 "this version of tmux cannot access the terminal's clipboard", hint="upgrade to tmux 3.2 or later"
             )

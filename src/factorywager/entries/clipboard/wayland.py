@@ -21,7 +21,7 @@ from ...flow import Deadline
 
 if TYPE_CHECKING:
     from ...model import Secret
-    from .keeper import Mark
+    from .keeper import ValueFingerprint
 
 assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
 
@@ -30,14 +30,14 @@ _CONTROLS: Final = ("ext_data_control_manager_v1", "zwlr_data_control_manager_v1
 _TEXT: Final = ("text/plain;charset=utf-8", "text/plain", "UTF8_STRING", "STRING", "TEXT")
 _HINT, _SECRET = "x-kde-passwordManagerHint", b"secret"
 
-_PATIENCE: Final = 5.0  # seconds for an answer of the compositor, and for a program to take what it pastes
-_LONGEST: Final = 4 << 20  # bytes that are read back; a longer text is not ours
+_TIMEOUT: Final = 5.0  # seconds for an answer of the compositor, and for a program to take what it pastes
+_MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is not ours
 
 _DISPLAY: Final = 1  # the object that is there from the beginning
-_NOTHING: Final = 0
+_NULL_OBJECT: Final = 0
 
 
-def gives_control(environment: Mapping[str, str]) -> bool:
+def supports_data_control(environment: Mapping[str, str]) -> bool:
     """Whether the compositor lets programs without a window use the clipboard."""
     try:
         WaylandClipboard(environment).close()
@@ -56,15 +56,15 @@ class WaylandClipboard:
     def __init__(self, environment: Mapping[str, str]) -> None:
         self._value: Secret | None = None
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self._socket.settimeout(_PATIENCE)
+        self._socket.settimeout(_TIMEOUT)
         self._received = b""
         self._descriptors: list[int] = []
         self._latest = _DISPLAY  # the object that was made last
-        self._source = _NOTHING
-        self._selection = _NOTHING  # what is on the clipboard, as an object of the compositor
+        self._source = _NULL_OBJECT
+        self._selection = _NULL_OBJECT  # what is on the clipboard, as an object of the compositor
         self._types: dict[int, set[str]] = {}  # of what was offered lately
         self._globals: dict[str, int] = {}
-        self._registry = self._control = self._device = self._answered = _NOTHING
+        self._registry = self._control = self._device = self._pending_callback = _NULL_OBJECT
         try:
             path = os.path.join(environment.get("XDG_RUNTIME_DIR", ""), environment.get("WAYLAND_DISPLAY", ""))
             if not os.path.isabs(path):
@@ -84,12 +84,12 @@ class WaylandClipboard:
     def put(self, value: Secret) -> None:
         from ...model import Secret
 
-        self._source, self._value = self._new(), Secret(value.bytes)
+        self._source, self._value = self._allocate_id(), Secret(value.bytes)
         source = struct.pack("=I", self._source)
         try:
             self._request(self._control, 0, source)
             for kind in (*_TEXT, _HINT):
-                self._request(self._source, 0, _text(kind))
+                self._request(self._source, 0, _encode_string(kind))
             self._request(self._device, 0, source)
             self._round_trip()
         except OSError as error:
@@ -108,7 +108,7 @@ class WaylandClipboard:
             return False
         return True
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         """Whether it is still ours, or a clipboard manager has taken it over."""
         if self.serves:
             return True
@@ -116,13 +116,13 @@ class WaylandClipboard:
         if kind is None:
             return False
         try:
-            return mark.fits(self._read(kind))
+            return fingerprint.matches(self._read(kind))
         except OSError:
             return False
 
     def empty(self) -> None:
         with suppress(OSError):
-            self._request(self._device, 0, struct.pack("=I", _NOTHING))
+            self._request(self._device, 0, struct.pack("=I", _NULL_OBJECT))
             self._round_trip()
         self._forget()
         self.close()
@@ -133,32 +133,32 @@ class WaylandClipboard:
     # --- objects ------------------------------------------------------------------------------
 
     def _connect(self) -> None:
-        self._registry = self._new()
+        self._registry = self._allocate_id()
         self._request(_DISPLAY, 1, struct.pack("=I", self._registry))
         self._round_trip()
         control = next((name for name in _CONTROLS if name in self._globals), None)
         if control is None or "wl_seat" not in self._globals:
             raise OSError(None, "the compositor only allows access from applications with a window")
-        seat, self._control, self._device = self._bound("wl_seat"), self._bound(control), self._new()
+        seat, self._control, self._device = self._bind("wl_seat"), self._bind(control), self._allocate_id()
         self._request(self._control, 1, struct.pack("=II", self._device, seat))
         self._round_trip()
 
-    def _bound(self, interface: str) -> int:
-        made = self._new()
+    def _bind(self, interface: str) -> int:
+        object_id = self._allocate_id()
         name = struct.pack("=I", self._globals[interface])
-        self._request(self._registry, 0, name + _text(interface) + struct.pack("=II", 1, made))
-        return made
+        self._request(self._registry, 0, name + _encode_string(interface) + struct.pack("=II", 1, object_id))
+        return object_id
 
-    def _new(self) -> int:
+    def _allocate_id(self) -> int:
         self._latest += 1
         return self._latest
 
     def _round_trip(self) -> None:
         """Wait until the compositor has done all that it was asked."""
-        self._answered = self._new()
-        self._request(_DISPLAY, 0, struct.pack("=I", self._answered))
-        deadline = Deadline(_PATIENCE)
-        while self._answered:
+        self._pending_callback = self._allocate_id()
+        self._request(_DISPLAY, 0, struct.pack("=I", self._pending_callback))
+        deadline = Deadline(_TIMEOUT)
+        while self._pending_callback:
             if deadline.passed:
                 raise OSError(None, "timed out waiting for the compositor")
             self._dispatch(deadline)
@@ -182,7 +182,7 @@ class WaylandClipboard:
         self._received += data
         self._descriptors += descriptors
         for sender, number, arguments in self._messages():
-            self._hear(sender, number, arguments)
+            self._handle_event(sender, number, arguments)
 
     def _messages(self) -> Iterator[tuple[int, int, bytes]]:
         while len(self._received) >= 8:
@@ -195,14 +195,14 @@ class WaylandClipboard:
             arguments, self._received = self._received[8:size], self._received[size:]
             yield sender, head & 0xFFFF, arguments
 
-    def _hear(self, sender: int, number: int, arguments: bytes) -> None:
+    def _handle_event(self, sender: int, number: int, arguments: bytes) -> None:
         if sender == _DISPLAY and number == 0:
             raise OSError(None, "the compositor reported an error")
-        first = struct.unpack_from("=I", arguments)[0] if arguments else _NOTHING
+        first = struct.unpack_from("=I", arguments)[0] if arguments else _NULL_OBJECT
         if sender == self._registry and number == 0:
-            self._globals.setdefault(_read_text(arguments[4:]), first)
-        elif sender == self._answered:
-            self._answered = _NOTHING
+            self._globals.setdefault(_decode_string(arguments[4:]), first)
+        elif sender == self._pending_callback:
+            self._pending_callback = _NULL_OBJECT
         elif sender == self._device and number == 0:  # something will be offered
             self._types[first] = set()
         elif sender == self._device and number == 1:  # it is on the clipboard now
@@ -211,10 +211,10 @@ class WaylandClipboard:
             self._selection = first
             self._types = {each: kinds for each, kinds in self._types.items() if each == first}
         elif sender in self._types:
-            self._types[sender].add(_read_text(arguments))
+            self._types[sender].add(_decode_string(arguments))
         elif sender == self._source and self._source:
             if number == 0:
-                self._serve(_read_text(arguments), self._descriptors.pop(0))
+                self._serve(_decode_string(arguments), self._descriptors.pop(0))
             else:  # another program has copied something
                 self._forget()
 
@@ -222,7 +222,7 @@ class WaylandClipboard:
 
     def _serve(self, kind: str, descriptor: int) -> None:
         """Write what a program pastes into its pipe."""
-        deadline = Deadline(_PATIENCE)
+        deadline = Deadline(_TIMEOUT)
         os.set_blocking(descriptor, False)
         try:
             if self._value is None:
@@ -239,16 +239,16 @@ class WaylandClipboard:
 
     def _read(self, kind: str) -> bytes:
         """The text that another program has copied."""
-        from ...transports.files.descriptor import readable
+        from ...transports.files.descriptor import wait_readable
 
         ours, theirs = os.pipe()
         try:
             try:
-                self._request(self._selection, 0, _text(kind), theirs)
+                self._request(self._selection, 0, _encode_string(kind), theirs)
             finally:
                 os.close(theirs)
-            deadline, found = Deadline(_PATIENCE), b""
-            while len(found) < _LONGEST and readable([ours], deadline) and (chunk := os.read(ours, 1 << 16)):
+            deadline, found = Deadline(_TIMEOUT), b""
+            while len(found) < _MAX_READ_SIZE and wait_readable([ours], deadline) and (chunk := os.read(ours, 1 << 16)):
                 found += chunk
             return found
         finally:
@@ -260,12 +260,12 @@ class WaylandClipboard:
             self._value = None
 
 
-def _text(text: str) -> bytes:
+def _encode_string(text: str) -> bytes:
     """A string of the protocol: its length, with a zero at the end, filled up to four bytes."""
     raw = text.encode() + b"\0"
     return struct.pack("=I", len(raw)) + raw + bytes(-len(raw) % 4)
 
 
-def _read_text(data: bytes) -> str:
+def _decode_string(data: bytes) -> str:
     size = struct.unpack_from("=I", data)[0]
     return data[4 : 3 + size].decode()

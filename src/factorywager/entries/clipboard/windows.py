@@ -17,12 +17,12 @@ from ...flow import Deadline
 
 if TYPE_CHECKING:
     from ...model import Secret
-    from .keeper import Mark
+    from .keeper import ValueFingerprint
 
 _TEXT: Final = 13  # CF_UNICODETEXT
 _MOVEABLE: Final = 0x0042  # GHND: moveable, and zeroed
-_PRIVATELY: Final = "ExcludeClipboardContentFromMonitorProcessing"
-_PATIENCE, _PAUSE = 2.0, 0.02  # seconds; one program at a time can open it
+_EXCLUDE_FORMAT: Final = "ExcludeClipboardContentFromMonitorProcessing"
+_OPEN_TIMEOUT, _PAUSE = 2.0, 0.02  # seconds; one program at a time can open it
 
 
 class WindowsClipboard:
@@ -51,7 +51,9 @@ class WindowsClipboard:
         """
         with self._open():
             self._user.EmptyClipboard()
-            self._set(self._user.RegisterClipboardFormatW(_PRIVATELY), bytes(4))  # first: there is no moment without it
+            self._set(
+                self._user.RegisterClipboardFormatW(_EXCLUDE_FORMAT), bytes(4)
+            )  # first: there is no moment without it
             self._set(_TEXT, f"{value.reveal()}\0".encode("utf-16-le"))
         self._changes = self._user.GetClipboardSequenceNumber()
 
@@ -59,7 +61,7 @@ class WindowsClipboard:
         time.sleep(seconds)
         return True
 
-    def holds(self, mark: Mark) -> bool:
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
         return bool(self._user.GetClipboardSequenceNumber() == self._changes)
 
     def empty(self) -> None:
@@ -68,7 +70,7 @@ class WindowsClipboard:
 
     @contextmanager
     def _open(self) -> Iterator[None]:
-        deadline = Deadline(_PATIENCE)
+        deadline = Deadline(_OPEN_TIMEOUT)
         while not self._user.OpenClipboard(self._window):
             if deadline.passed:
                 raise PlatformError("the clipboard is locked by another application", hint="try again")

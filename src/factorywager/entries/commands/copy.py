@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.naming import to_read
-from .relocation import RelocationOptions, relocated
+from ...project.naming import resolve_for_reading
+from .relocation import RelocationOptions, relocate_secret
 
 if TYPE_CHECKING:
     from .documents import Brought
@@ -25,4 +25,4 @@ class Options(RelocationOptions):
 
 
 def run(session: Session, options: Options) -> Result[Brought]:
-    return relocated(session, options, to_read(session, options.name))
+    return relocate_secret(session, options, resolve_for_reading(session, options.name))

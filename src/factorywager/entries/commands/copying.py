@@ -10,35 +10,35 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.results import Result
 from ...errors import PlatformError
-from ...stores.surroundings import here
-from ...transports.detached import leave_running
-from ...transports.processes import IMPORT_PATH, Command, find, python
+from ...stores.surroundings import detect_host_environments
+from ...transports.detached import start_detached
+from ...transports.processes import IMPORT_PATH, Command, find_program, python_argv
 from ..labels import label_secret
 
 if TYPE_CHECKING:
-    from ...cli.options import CopyingOptions
+    from ...cli.options import ClipboardOptions
     from ...cli.session import Session
     from ...model import Ref, Secret
     from .documents import Copied
 
-_SECONDS: Final = 45  # as `pass` and `gopass`
-_PATIENCE: Final = 10.0  # seconds until the value is on the clipboard; PowerShell takes some to start
+_DEFAULT_CLEAR_DELAY: Final = 45  # as `pass` and `gopass`
+_COPY_TIMEOUT: Final = 10.0  # seconds until the value is on the clipboard; PowerShell takes some to start
 _DONE: Final = b"copied"  # `keeper.DONE`, whose import this process does not need
 _CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.entries.clipboard.keeper import main; main()"
 )
-_WITHOUT: Final = ("", "dumb", "linux")  # values of TERM: terminals that have no clipboard
+_TERMS_WITHOUT_CLIPBOARD: Final = ("", "dumb", "linux")  # values of TERM: terminals that have no clipboard
 
 
-def copied(session: Session, ref: Ref, value: Secret, options: CopyingOptions, what: str = "") -> Result[Any]:
+def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOptions, what: str = "") -> Result[Any]:
     """Copy an entry's value, or what was made of it, and wipe it.
 
     Args:
         what: its description, before the entry's name: ``"the code of "``.
     """
-    seconds = _SECONDS if options.clear is None else options.clear
+    seconds = _DEFAULT_CLEAR_DELAY if options.clear is None else options.clear
     try:
-        done = copy(value, seconds)
+        done = copy_to_clipboard(value, seconds)
     finally:
         value.wipe()
 
@@ -48,7 +48,7 @@ def copied(session: Session, ref: Ref, value: Secret, options: CopyingOptions, w
     return Result(document, note=f"{what}{label_secret(session, ref)} was {done}")
 
 
-def copy(value: Secret, seconds: int) -> str:
+def copy_to_clipboard(value: Secret, seconds: int) -> str:
     """Put a value on the clipboard.
 
     Args:
@@ -61,17 +61,17 @@ def copy(value: Secret, seconds: int) -> str:
         PlatformError: there is no clipboard here, or it refuses the value.
         DeadlineError: it does not answer.
     """
-    kind = choose(os.environ)
+    kind = choose_clipboard(os.environ)
     terminal = None
     if kind == "terminal":
         from ...transports.files.descriptor import open_terminal
 
         terminal = open_terminal("/dev/tty")
-    command = Command(python("-S", "-c", _CODE, kind, str(seconds), IMPORT_PATH), os.environ)
+    command = Command(python_argv("-S", "-c", _CODE, kind, str(seconds), IMPORT_PATH), os.environ)
     try:
         with value.bytes as view:
             given = len(view).to_bytes(8, "big")
-            answer = leave_running(command, [given, view], _PATIENCE, terminal)
+            answer = start_detached(command, [given, view], _COPY_TIMEOUT, terminal)
     finally:
         if terminal is not None:
             os.close(terminal)
@@ -93,7 +93,7 @@ def copy(value: Secret, seconds: int) -> str:
 # --- the choice ---------------------------------------------------------------------------------
 
 
-def choose(environment: Mapping[str, str]) -> str:
+def choose_clipboard(environment: Mapping[str, str]) -> str:
     """The clipboard that the person in front of this program can paste from: a key of `keeper.KINDS`.
 
     Over SSH, the clipboard of this machine is not the one that the user has.  That is the terminal's, or the one of a
@@ -104,19 +104,19 @@ def choose(environment: Mapping[str, str]) -> str:
     """
     if os.name == "nt":
         return "windows"
-    places = {place.name for place in here()}
-    shown = environment.get("DISPLAY") or environment.get("WAYLAND_DISPLAY")
-    if "SSH" in places and not shown:
+    places = {place.name for place in detect_host_environments()}
+    has_display = environment.get("DISPLAY") or environment.get("WAYLAND_DISPLAY")
+    if "SSH" in places and not has_display:
         found = None
     elif sys.platform == "darwin":
         found = "macos"
     else:
-        found = _of_desktop(environment, in_wsl="WSL" in places)
-    if found is None and ("SSH" in places or not shown) and _has_terminal(environment):
+        found = _find_desktop_clipboard(environment, in_wsl="WSL" in places)
+    if found is None and ("SSH" in places or not has_display) and _has_terminal(environment):
         found = "terminal"
     if found is not None:
         return found
-    if shown:
+    if has_display:
         raise PlatformError("no clipboard tool found", hint="install xclip")
     raise PlatformError(
         "no clipboard is available: found no desktop session or terminal with clipboard support",
@@ -124,28 +124,28 @@ def choose(environment: Mapping[str, str]) -> str:
     )
 
 
-def _of_desktop(environment: Mapping[str, str], *, in_wsl: bool) -> str | None:
-    if in_wsl and _is_there("powershell.exe", environment):
+def _find_desktop_clipboard(environment: Mapping[str, str], *, in_wsl: bool) -> str | None:
+    if in_wsl and _is_installed("powershell.exe", environment):
         return "powershell"
-    if _is_there("termux-clipboard-set", environment):
+    if _is_installed("termux-clipboard-set", environment):
         return "termux"
     if sys.platform != "win32" and environment.get("WAYLAND_DISPLAY"):
-        from ..clipboard.wayland import gives_control
+        from ..clipboard.wayland import supports_data_control
 
-        if gives_control(environment):
+        if supports_data_control(environment):
             return "wayland"
     programs = ("xclip", "xsel") if environment.get("DISPLAY") else ()
-    return next((name for name in programs if _is_there(name, environment)), None)
+    return next((name for name in programs if _is_installed(name, environment)), None)
 
 
-def _is_there(name: str, environment: Mapping[str, str]) -> bool:
+def _is_installed(name: str, environment: Mapping[str, str]) -> bool:
     with suppress(PlatformError):
-        return bool(find(name, environment))
+        return bool(find_program(name, environment))
     return False
 
 
 def _has_terminal(environment: Mapping[str, str]) -> bool:
-    if environment.get("TERM", "") in _WITHOUT:
+    if environment.get("TERM", "") in _TERMS_WITHOUT_CLIPBOARD:
         return False
     from ...transports.files.descriptor import open_terminal
 

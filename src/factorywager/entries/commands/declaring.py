@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...model.ref import entry_name, is_variable
-from ...model.standard_names import variable_of
+from ...model.standard_names import variable_for_name
 from ...project import current
-from ...project.manifest_file import nearest
-from ...project.naming import declared, is_typed_as_variable
+from ...project.manifest_file import find_nearest_manifest
+from ...project.naming import find_named_declaration, is_typed_as_variable
 from ...project.permission_keeping import keep_permission
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ...model import Ref
 
 
-class Declaring(NamedTuple):
+class PendingDeclaration(NamedTuple):
     """The declaration of a variable whose value is about to be stored.
 
     Attributes:
@@ -35,15 +35,15 @@ class Declaring(NamedTuple):
     profiles: Sequence[str] = ()
 
     @classmethod
-    def of(cls, session: Session, name: str, ref: Ref) -> Declaring | None:
+    def plan(cls, session: Session, name: str, ref: Ref) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
         At a terminal the user is asked. In a script, only a name that is written like a variable is declared.
         """
         manifest = current.manifest(session)
-        if name.startswith("fw://") or manifest is None or declared(session, name) is not None:
+        if name.startswith("fw://") or manifest is None or find_named_declaration(session, name) is not None:
             return None
-        variable = name if is_typed_as_variable(name) else variable_of(ref.service, ref.name)
+        variable = name if is_typed_as_variable(name) else variable_for_name(ref.service, ref.name)
         wanted = is_typed_as_variable(name)
         if not (wanted or is_variable(variable)) or ref.service not in manifest.services:
             return None
@@ -60,22 +60,24 @@ class Declaring(NamedTuple):
             session.settings.profiles,
         )
 
-    def done(self, *, dry_run: bool) -> str:
+    def apply(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
         by_hand = f"run `fw add {self.variable}` so that `fw run` passes it to your app"
         if self.root is None:
             return by_hand
         keys = {} if self.entry is None else {"name": self.entry}
         try:
-            file = nearest(os.path.realpath(os.curdir), self.root)  # now: the value's prompt may have waited for long
+            file = find_nearest_manifest(
+                os.path.realpath(os.curdir), self.root
+            )  # now: the value's prompt may have waited for long
             with keep_permission(self.variable, self.profiles):
-                file.declaring({self.variable: keys}).write(rehearse=dry_run)
+                file.plan_declarations({self.variable: keys}).write(rehearse=dry_run)
         except FactoryWagerError as error:
             return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
-        return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.shown}"
+        return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.display_path}"
 
 
-def advise_sharing(session: Session, declaring: Declaring) -> list[str]:
+def advise_sharing(session: Session, declaring: PendingDeclaration) -> list[str]:
     """In a team project, the note that a new variable has a value only on this machine."""
     if declaring.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
         return []

@@ -21,14 +21,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.options import ConfirmedOptions, InternalOptions, flag, optional
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ...migration.reference_warnings import warn_of_files
+from ...migration.reference_warnings import warn_of_referring_files
 from ...model import Ref
 from ...model.ref import describe_store
-from ...project.naming import is_project_service, to_change
+from ...project.naming import is_project_service, resolve_for_changing
 from ..labels import label_secret
 
 if TYPE_CHECKING:
@@ -51,26 +51,26 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         return _delete_service(session, options)
     if options.name is None:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
-    ref = to_change(session, options.name)
+    ref = resolve_for_changing(session, options.name)
     is_project = is_project_service(session, ref.service)
     undeclaring = None
     if is_project or options.undeclare:
-        from .undeclaring import offer_undeclaring, plan_undeclaring
+        from .undeclaring import offer_declaration_removal, plan_declaration_removal
 
-        undeclaring = plan_undeclaring(session, options.name) if options.undeclare else None
-    warn_of_files(session, ref)
+        undeclaring = plan_declaration_removal(session, options.name) if options.undeclare else None
+    warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
-        session.confirm(ref, f"Delete {shown(label)} from {describe_store(session.store)}?")
+        session.confirm(ref, f"Delete {escape_text(label)} from {describe_store(session.store)}?")
     deleted = session.run(session.operations.delete(ref))
     if not (deleted or options.missing_ok or options.undeclare):
         raise session.operations.missing(ref, "; nothing was deleted")
     if is_project or not (deleted and session.has_named_service):
-        from ...project.leftovers import warn_of_leftover
+        from ...project.leftovers import warn_if_value_remains
 
-        warn_of_leftover(session, options.name, ref)
+        warn_if_value_remains(session, options.name, ref)
     if is_project and undeclaring is None:
-        undeclaring = offer_undeclaring(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+        undeclaring = offer_declaration_removal(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
     result: Result[Deleted | DeletedService] = Result(
         lambda: {
             "service": ref.service,
@@ -79,7 +79,7 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('deleted', 'delete')} {label} from {describe_store(session.store)}"
+        note=f"{options.tense('deleted', 'delete')} {label} from {describe_store(session.store)}"
         if deleted
         else f"{label} is not in {describe_store(session.store)}; nothing to delete",
     )
@@ -103,9 +103,9 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
             f"no secrets in {place}; nothing was deleted", hint="run `fw list --all` to see the services"
         )
     for name in names:
-        warn_of_files(session, Ref(service, name))
+        warn_of_referring_files(session, Ref(service, name))
     if names and not (options.yes or options.dry_run):
-        listed = shown(f"{_count(names)} of {place}: {', '.join(names)}")
+        listed = escape_text(f"{_count(names)} of {place}: {', '.join(names)}")
         if not session.at_terminal:
             raise ArgumentValueError(f"this would delete {listed}", hint="add --yes to confirm")
         session.confirm(Ref(service, names[0]), f"Delete {listed}?")
@@ -119,7 +119,7 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
         failure = error
     return Result(
         lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
-        note=f"{options.done('deleted', 'delete')} {_count(deleted)} of {place}: {', '.join(deleted) or 'none'}",
+        note=f"{options.tense('deleted', 'delete')} {_count(deleted)} of {place}: {', '.join(deleted) or 'none'}",
         failure=failure,
     )
 

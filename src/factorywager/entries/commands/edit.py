@@ -15,8 +15,8 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ...cli.disk_consent import confirm_disk
-from ...cli.options import ConfirmedOptions, InternalOptions, argument, flag, name_to_store
-from ...cli.output import shown
+from ...cli.options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
@@ -24,20 +24,20 @@ from ...model import Ref, Secret
 from ...model.ref import describe_store
 from ...model.storable import require_storable
 from ...project.current import team_manifest
-from ...project.demands import warn_of_rules
-from ...project.leftovers import warn_if_unused, warn_of_leftover
-from ...project.naming import is_fixed_name, to_change, to_store
+from ...project.demands import warn_if_invalid
+from ...project.leftovers import warn_if_unused, warn_if_value_remains
+from ...project.naming import is_fixed_name, resolve_for_changing, resolve_for_storing
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
 from ..labels import label_secret
-from ..moving import EntryLocation, info_of
+from ..moving import EntryLocation, find_entry_info
 
 if TYPE_CHECKING:
     from .documents import Edited, Outcome
 
 
 class Options(ConfirmedOptions, InternalOptions):
-    name: str = argument("NAME", "name of the secret", read=name_to_store)
+    name: str = argument("NAME", "name of the secret", read=parse_new_name)
     allow_disk: bool = flag(
         "--allow-disk",
         help="use a private temporary file on disk if no in-memory directory is available, as on Windows",
@@ -51,16 +51,20 @@ def run(session: Session, options: Options) -> Result[Edited]:
         from ...project.team_changes import choose_session
 
         session = choose_session(session, options.name)
-    ref = (to_change if is_fixed_name(session, options.name) else to_store)(session, options.name)
+    ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
     session.allow_protected([ref])
 
     def confirm(reason: PlatformError) -> None:
         reason.hint = "run `fw set NAME` to enter a new value at a prompt; you can paste several lines"
-        confirm_disk(session, shown(options.name), reason, is_allowed=options.allow_disk)
+        confirm_disk(session, escape_text(options.name), reason, is_allowed=options.allow_disk)
 
     with closing(Editor(ref.name, os.environ, confirm)) as editor:  # it forks, so before a value is here
         before = session.run(session.operations.get(ref))
-        if before is None and session.shared and session.run(session.operations.exists(Ref(session.shared, ref.name))):
+        if (
+            before is None
+            and session.shared_service
+            and session.run(session.operations.exists(Ref(session.shared_service, ref.name)))
+        ):
             raise session.operations.missing(ref)  # the hint names the shared one, which a project does not change
         text = b"" if before is None else bytes(before.bytes)
         while True:
@@ -79,13 +83,13 @@ def run(session: Session, options: Options) -> Result[Edited]:
     if outcome == "stored":
         warn_if_unused(session, ref)
     elif outcome == "deleted":
-        warn_of_leftover(session, options.name, ref)
+        warn_if_value_remains(session, options.name, ref)
     elif editor.was_quick:
         session.output.warning(
             f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
             f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
         )
-    past = {"stored": options.done("stored", "store"), "deleted": options.done("deleted", "delete")}
+    past = {"stored": options.tense("stored", "store"), "deleted": options.tense("deleted", "delete")}
     return Result(
         lambda: {
             "service": ref.service,
@@ -113,12 +117,14 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         return "unchanged"
     if not text and (session.at_terminal or options.yes):
         session.confirm(
-            ref, f"The file is empty. Delete {shown(label_secret(session, ref))} from {describe_store(session.store)}?"
+            ref,
+            f"The file is empty. Delete {escape_text(label_secret(session, ref))} from "
+            f"{describe_store(session.store)}?",
         )
         session.run(operations.delete(ref))
         return "deleted"
     after = require_storable(after)
-    warn_of_rules(session, ref, after)
+    warn_if_invalid(session, ref, after)
     now = session.run(operations.get(ref))
     if now is None and session.unlocker.keys:  # it was protected, and has been deleted
         operations = operations.protecting()
@@ -129,8 +135,9 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
             )
         session.confirm(
             ref,
-            f"Another process changed {shown(label_secret(session, ref))} while you were editing. Overwrite its value?",
+            f"Another process changed {escape_text(label_secret(session, ref))} while you were editing. "
+            "Overwrite its value?",
         )
-    info = session.run(info_of(EntryLocation(operations, ref)))
+    info = session.run(find_entry_info(EntryLocation(operations, ref)))
     session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
     return "stored"

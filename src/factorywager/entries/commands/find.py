@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 from ...cli.options import InternalOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import iso
+from ...cli.spans import format_iso
 from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref
-from ...model.reference import written
+from ...model.reference import format_reference
 from ...model.suggestions import fold_text
 from ...project import current
 from ...project.naming import list_declarations
@@ -33,11 +33,11 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
         current.manifest(session)
     except FactoryWagerError as error:
         session.output.warning(f"cannot search the project's variable descriptions: {error}")
-    text = _folded(options.text)
+    text = _normalize(options.text)
     found = [
         info
         for info in session.run(session.operations.list())
-        if text in _folded(_describe(session, Ref(info.service, info.name)))
+        if text in _normalize(_describe(session, Ref(info.service, info.name)))
     ]
     if not found:
         raise NotFoundError(
@@ -51,7 +51,7 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
     )
 
 
-def _folded(text: str) -> str:
+def _normalize(text: str) -> str:
     return fold_text(text).replace("_", "-")
 
 
@@ -62,7 +62,7 @@ def _describe(session: Session, ref: Ref) -> str:
 
 def _reference(session: Session, info: Info) -> str:
     """A reference to the entry for the next command, which need not repeat ``--store`` to read it."""
-    return written(Ref(info.service, info.name), None if session.other_store is None else session.store)
+    return format_reference(Ref(info.service, info.name), None if session.other_store is None else session.store)
 
 
 def _document(session: Session, info: Info) -> FoundEntry:
@@ -71,7 +71,7 @@ def _document(session: Session, info: Info) -> FoundEntry:
         "name": info.name,
         "store": info.store,
         "reference": _reference(session, info),
-        "created": iso(info.created),
-        "modified": iso(info.modified),
-        "expires": iso(info.expires),
+        "created": format_iso(info.created),
+        "modified": format_iso(info.modified),
+        "expires": format_iso(info.expires),
     }

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...cli.options import RehearsedOptions, flag
+from ...cli.options import DryRunOptions, flag
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ConflictError
@@ -16,7 +16,7 @@ from ...flow import Flow
 from ...model import Ref, Secret, standard_names
 from ...model.locked import LockedBuffer
 from ...model.ref import describe_store
-from ...project.naming import to_store_fixed
+from ...project.naming import resolve_fixed_name
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -26,7 +26,7 @@ _KEY_BYTES: Final = 32  # RFC 7518, section 3.2: HS256 requires a key of at leas
 _HEX: Final = b"0123456789abcdef"
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (("show", "dry_run"),)
 
     force: bool = flag("--force", help="replace an existing key")
@@ -34,10 +34,10 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[SigningKey]:
-    ref = to_store_fixed(session, standard_names.JWT_KEY)
-    made = _new_key()
-    key = Secret(made.bytes) if options.show else None
-    replaced = session.run(_generate(session.operations, ref, made, force=options.force))
+    ref = resolve_fixed_name(session, standard_names.JWT_KEY)
+    new_key = _new_key()
+    key = Secret(new_key.bytes) if options.show else None
+    replaced = session.run(_generate(session.operations, ref, new_key, force=options.force))
 
     def document() -> SigningKey:
         fields: SigningKey = {
@@ -54,12 +54,12 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     return Result(
         document,
         value=key,
-        note=f"{options.done('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in "
+        note=f"{options.tense('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in "
         f"{describe_store(session.store)}{', replacing the existing key' if replaced else ''}",
     )
 
 
-def _generate(operations: Operations, ref: Ref, made: Secret, *, force: bool) -> Flow[bool]:
+def _generate(operations: Operations, ref: Ref, new_key: Secret, *, force: bool) -> Flow[bool]:
     """Store a new key, which is wiped, under ``ref``; returns whether it replaced one.
 
     Raises:
@@ -67,12 +67,12 @@ def _generate(operations: Operations, ref: Ref, made: Secret, *, force: bool) ->
     """
     if force:
         replaced = yield from operations.exists(ref)
-        yield from operations.set(ref, made)
+        yield from operations.set(ref, new_key)
         return replaced
     # If the store can create an entry as one step, one of two simultaneous commands is refused.
-    stored = yield from operations.stored().get_or_create(ref, lambda: Secret(made.bytes))
+    stored = yield from operations.stored().get_or_create(ref, lambda: Secret(new_key.bytes))
     try:
-        if stored != made:
+        if stored != new_key:
             raise operations.error(
                 ConflictError,
                 "a signing key already exists; nothing was changed",
@@ -81,7 +81,7 @@ def _generate(operations: Operations, ref: Ref, made: Secret, *, force: bool) ->
             )
     finally:
         stored.wipe()
-        made.wipe()
+        new_key.wipe()
     return False
 
 

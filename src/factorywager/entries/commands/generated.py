@@ -19,10 +19,10 @@ from ...errors import (
 )
 from ...model import Secret
 from ...model.secret import is_protected
-from ...project.generation import drawn, make
-from ...project.naming import declared
+from ...project.generation import generate_random, generate_value
+from ...project.naming import find_named_declaration
 from ..first_line import has_several_lines, is_pass_entry, replace_first_line
-from .set import store
+from .set import store_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
 _LENGTHS: Final = range(8, 4097)  # characters; systems that take fewer than 8 are better given a value by hand
 _WORDS: Final = range(4, 65)  # 52 bits and more
-_USUAL: Final = 32  # characters
-_PLAIN: Final = {"kind": "password", "length": _USUAL}
+_DEFAULT_LENGTH: Final = 32  # characters
+_DEFAULT_RECIPE: Final = {"kind": "password", "length": _DEFAULT_LENGTH}
 
 
 def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stored]:
@@ -47,29 +47,33 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
         CorruptError: what is generated is not what the project's file demands.
         PlatformError: there is no clipboard; nothing was stored.
     """
-    recipe = _recipe(options)
+    recipe = _build_recipe(options)
     if options.copies:
-        from .copying import choose
+        from .copying import choose_clipboard
 
-        choose(os.environ)
-    declaration = declared(session, options.name)
-    value = Secret(drawn(recipe or _PLAIN)) if declaration is None else _made(session, declaration, recipe)
+        choose_clipboard(os.environ)
+    declaration = find_named_declaration(session, options.name)
+    value = (
+        Secret(generate_random(recipe or _DEFAULT_RECIPE))
+        if declaration is None
+        else _generate_for_declaration(session, declaration, recipe)
+    )
     copy = Secret(value.bytes)
     try:
         value, note = _keep_other_lines(session, options, ref, value)
-        result = store(session, options, ref, value, options.expires)
+        result = store_value(session, options, ref, value, options.expires)
         if note is not None:
             result.notes = (*result.notes, note)
         if options.copies and not options.dry_run:
-            from .copying import copied
+            from .copying import copy_secret
 
             try:
-                done = copied(session, ref, Secret(copy.bytes), options, "the value of ")
+                done = copy_secret(session, ref, Secret(copy.bytes), options, "the value of ")
                 result.notes = (*result.notes, *done.notes)
             except FactoryWagerError as error:  # it is stored all the same
                 result.failure = error
         elif options.show:
-            result = _showing(result, Secret(copy.bytes))
+            result = _add_value_to_result(result, Secret(copy.bytes))
     finally:
         copy.wipe()
     return result
@@ -86,11 +90,11 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
         if not has_several_lines(old):
             return new, None
         if not options.lines and not is_pass_entry(old):
-            done = options.done("replaced", "replace")
+            done = options.tense("replaced", "replace")
             return new, f"{done} a value of several lines; `--lines first` replaces only the first"
         joined = replace_first_line(old, new)
         new.wipe()
-        done = options.done("replaced", "replace")
+        done = options.tense("replaced", "replace")
         return joined, None if options.lines else f"{done} only the first line; use `--lines all` to replace everything"
     finally:
         old.wipe()
@@ -114,8 +118,8 @@ def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | 
         return None
 
 
-def _recipe(options: Options) -> dict[str, Any] | None:
-    """The table that `drawn` takes, as the options ask for it; ``None`` if they leave it open."""
+def _build_recipe(options: Options) -> dict[str, Any] | None:
+    """The table that `generate_random` takes, as the options ask for it; ``None`` if they leave it open."""
     if options.lines is not None and not options.generates:
         raise ArgumentValueError("--lines only applies to generated values", hint="add --generate")
     if not options.generates:
@@ -123,10 +127,10 @@ def _recipe(options: Options) -> dict[str, Any] | None:
     if options.words is not None:
         if options.value is not None:
             raise ArgumentValueError("a length (VALUE) cannot be used with --words")
-        return {"kind": "words", "length": _number(options.words, _WORDS, "--words")}
+        return {"kind": "words", "length": _parse_number(options.words, _WORDS, "--words")}
     if options.value is None and options.symbols is None:
         return None
-    length = _USUAL if options.value is None else _number(options.value, _LENGTHS, "invalid length")
+    length = _DEFAULT_LENGTH if options.value is None else _parse_number(options.value, _LENGTHS, "invalid length")
     symbols = {"all": string.punctuation, "none": ""}.get(options.symbols or "none", options.symbols or "")
     if not all(" " < each <= "~" for each in symbols):
         raise ArgumentValueError("--symbols: expected all, none, or a list of printable ASCII characters")
@@ -134,18 +138,18 @@ def _recipe(options: Options) -> dict[str, Any] | None:
     return {"kind": "password", "length": length, "characters": "".join(characters)}
 
 
-def _number(text: str, allowed: range, where: str) -> int:
+def _parse_number(text: str, allowed: range, where: str) -> int:
     if not (text.isascii() and text.isdecimal() and len(text) < 6 and int(text) in allowed):
         raise ArgumentValueError(f"{where}: expected a number from {allowed[0]} to {allowed[-1]}")
     return int(text)
 
 
-def _made(session: Session, declaration: Declaration, recipe: Mapping[str, Any] | None) -> Secret:
+def _generate_for_declaration(session: Session, declaration: Declaration, recipe: Mapping[str, Any] | None) -> Secret:
     """A value as the project's file demands it."""
-    said = recipe or declaration.generate
-    if said is None:
-        longest = declaration.max_length or _USUAL
-        said = {**_PLAIN, "length": max(min(_USUAL, longest), declaration.min_length or 0)}
+    spec = recipe or declaration.generate
+    if spec is None:
+        longest = declaration.max_length or _DEFAULT_LENGTH
+        spec = {**_DEFAULT_RECIPE, "length": max(min(_DEFAULT_LENGTH, longest), declaration.min_length or 0)}
 
     def refuse(argv: list[str]) -> NoReturn:
         raise ArgumentValueError(
@@ -153,10 +157,10 @@ def _made(session: Session, declaration: Declaration, recipe: Mapping[str, Any] 
             hint=f"run `fw setup {declaration.variable}` to generate the value if it is missing",
         )
 
-    return session.run(make(declaration, refuse, said))
+    return session.run(generate_value(declaration, refuse, spec))
 
 
-def _showing(result: Result[Stored], value: Secret) -> Result[Stored]:
-    made = result.document
-    assert made is not None
-    return Result(lambda: cast("Stored", {**made(), "value": value.reveal()}), value=value, note=result.notes)
+def _add_value_to_result(result: Result[Stored], value: Secret) -> Result[Stored]:
+    make_document = result.document
+    assert make_document is not None
+    return Result(lambda: cast("Stored", {**make_document(), "value": value.reveal()}), value=value, note=result.notes)

@@ -19,7 +19,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...cli.options import CopyingOptions, argument, flag, option, version_number
+from ...cli.options import ClipboardOptions, argument, flag, option, parse_version_number
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import NotFoundError
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .documents import Copied, Value
 
 
-class ValueOptions(CopyingOptions):
+class ValueOptions(ClipboardOptions):
     """The options of commands that print one value."""
 
     IGNORED = (("copy", "no_newline"), ("clear", "no_newline"))
@@ -43,7 +43,7 @@ class ValueOptions(CopyingOptions):
 class Options(ValueOptions):
     name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
     version: int | None = option(
-        "--version", "VERSION", "print a previous version, as numbered by `fw history`", read=version_number
+        "--version", "VERSION", "print a previous version, as numbered by `fw history`", read=parse_version_number
     )
     lines: str | None = option(
         "--lines", "WHICH", "print or copy only the first line, or all lines", choices=("first", "all")
@@ -63,13 +63,13 @@ class ReadValue(NamedTuple):
 
 
 def run(session: Session, options: Options) -> Result[Value | Copied]:
-    found = find(session, options.name, options.version)
+    found = find_value(session, options.name, options.version)
     if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
         from ...project.leftovers import warn_if_hidden
 
         warn_if_hidden(session, found.ref)
     if options.lines == "all" or not (options.lines or options.copies):
-        return printed(session, found, options)
+        return output_value(session, found, options)
     from ..first_line import has_several_lines, is_pass_entry, take_first_line
 
     note = None
@@ -79,13 +79,13 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
         note = None if options.lines else "copied only the first line; use `--lines all` to copy everything"
     elif has_several_lines(found.secret):
         note = "copied several lines; use `--lines first` to copy only the first"
-    result = printed(session, found, options)
+    result = output_value(session, found, options)
     if note is not None:
         result.notes = (*result.notes, note)
     return result
 
 
-def find(session: Session, name: str, version: int | None = None) -> ReadValue:
+def find_value(session: Session, name: str, version: int | None = None) -> ReadValue:
     """The value that a name, a reference or a project's variable means, or an earlier one.
 
     Raises:
@@ -103,7 +103,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
         return find_in_project(session, name, version)
     reference = reference or Reference(session.ref(name))
     try:
-        return entry(session, reference, version)
+        return read_entry(session, reference, version)
     except NotFoundError as error:
         if (error.service, error.name) != reference.ref or reference.provider is not None:
             raise
@@ -112,29 +112,29 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
         other = find_entry(session, name.partition("?")[0] if is_reference(name) else name)
         if other is None or other == reference.ref:
             raise
-    return entry(session, reference._replace(ref=other), version)
+    return read_entry(session, reference._replace(ref=other), version)
 
 
-def entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:
-    """The value of one entry, or an earlier one; raises what `find` raises."""
+def read_entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:
+    """The value of one entry, or an earlier one; raises what `find_value` raises."""
     if version is not None:
         reference = reference._replace(version=version)
     operations = session.operations
     return ReadValue(reference.ref, session.run(follow(operations, session.run(read(operations, reference)))))
 
 
-def printed(session: Session, found: ReadValue, options: ValueOptions) -> Result[Value | Copied]:
+def output_value(session: Session, found: ReadValue, options: ValueOptions) -> Result[Value | Copied]:
     """A value as the options want it: printed, or on the clipboard."""
     ref, secret, source = found
     if options.copies:
-        from .copying import copied
+        from .copying import copy_secret
 
-        return copied(session, ref, secret, options)
+        return copy_secret(session, ref, secret, options)
 
     def document() -> Value:
-        made: Value = {"service": ref.service, "name": ref.name, "store": session.store, "value": secret.reveal()}
+        fields: Value = {"service": ref.service, "name": ref.name, "store": session.store, "value": secret.reveal()}
         if source is not None:
-            made["source"] = source
-        return made
+            fields["source"] = source
+        return fields
 
     return Result(document, value=secret, newline=not options.no_newline)

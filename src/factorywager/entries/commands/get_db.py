@@ -10,7 +10,7 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import NotFoundError
 from ...model.secret import REDACTED
-from .shortcuts import DATABASE_NAMES, service_of
+from .shortcuts import DATABASE_NAMES, find_shortcut_service
 
 if TYPE_CHECKING:
     from .documents import Database, DatabaseUrl
@@ -27,16 +27,16 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     session.tolerate_broken_manifest(DATABASE_NAMES)
     session.allow_protected()
     try:
-        service = service_of(session, DATABASE_NAMES)
-        if service == session.shared and _read_variable(session, session.service, "DATABASE_PASSWORD"):
+        service = find_shortcut_service(session, DATABASE_NAMES)
+        if service == session.shared_service and _read_variable(session, session.service, "DATABASE_PASSWORD"):
             service = session.service  # the project has its own, for example in the team file
         found = session.run(
             database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
     except NotFoundError as error:
-        from ..whereabouts import advise
+        from ..whereabouts import improve_not_found_hint
 
-        advise(session, error)
+        improve_not_found_hint(session, error)
         raise
     if options.url:
         url = found.url()
@@ -49,7 +49,7 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
 def _read_variable(session: Session, service: str, name: str) -> str | None:
     """A part from the project's other sources or its dotenv file, if `service` is one of the project's."""
     from ...project import current
-    from ...project.outcome import revealed
+    from ...project.outcome import reveal_and_wipe
 
     manifest = current.manifest(session)
     if manifest is None or service not in manifest.services:
@@ -57,14 +57,14 @@ def _read_variable(session: Session, service: str, name: str) -> str | None:
     resolver = current.resolver(session)
     declaration = manifest.declarations.get(name)
     if declaration is None or not declaration.reaches("get"):
-        return revealed(session.run(resolver.read_settings([name]))).get(name)
+        return reveal_and_wipe(session.run(resolver.read_settings([name]))).get(name)
     outcomes = session.run(resolver.resolve_all([name]))
     if (error := outcomes[name].error) is not None:
         raise error
-    return revealed(outcomes).get(name)
+    return reveal_and_wipe(outcomes).get(name)
 
 
-def _document(found: database.Database) -> Database:
+def _document(found: database.DatabaseCredentials) -> Database:
     return {
         "host": found.host,
         "port": found.port,

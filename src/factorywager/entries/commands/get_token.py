@@ -8,7 +8,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import NotFoundError
 from ...model import standard_names
-from .get import ValueOptions, find, printed
+from .get import ValueOptions, find_value, output_value
 
 if TYPE_CHECKING:
     from .documents import Copied, Value
@@ -21,9 +21,9 @@ class Options(ValueOptions):
 def run(session: Session, options: Options) -> Result[Value | Copied]:
     name = standard_names.API_TOKEN
     try:
-        found = find(session, name)
+        found = find_value(session, name)
     except NotFoundError as error:
         if error.name in (name, None):
             error.hint = "run `fw store-token` to store a token"
         raise
-    return printed(session, found, options)
+    return output_value(session, found, options)

@@ -12,7 +12,7 @@ from ...model.ref import entry_name
 from ...model.reference import Reference
 from ...model.settings import FORWARDED
 from ...project import current, naming
-from .get import ReadValue, entry
+from .get import ReadValue, read_entry
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
 
 def find_in_project(session: Session, name: str, version: int | None) -> ReadValue:
-    """The value that a name means in the current project; see `get.find`."""
-    declaration, missing = naming.declared(session, name), None
+    """The value that a name means in the current project; see `get.find_value`."""
+    declaration, missing = naming.find_named_declaration(session, name), None
     try:
         own = naming.find_entry(session, name)
     except AccessDeniedError:
@@ -36,19 +36,19 @@ def find_in_project(session: Session, name: str, version: int | None) -> ReadVal
         except NotFoundError as error:
             missing = error
     if own is not None:
-        return entry(session, Reference(own), version)
+        return read_entry(session, Reference(own), version)
     if version is None and declaration is None and (found := _find_undeclared(session, name)) is not None:
         return found
     if (shared := naming.find_shared(session, name)) is not None:
-        return entry(session, Reference(shared), version)
+        return read_entry(session, Reference(shared), version)
     raise missing or session.operations.missing(session.ref(name))
 
 
 def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, own: Ref) -> bool:
     """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
     manifest = current.project(session).manifest
-    if not declaration.said.keys().isdisjoint(("line", "field", "encoding", "expand")):
-        return name == declaration.said.get("name") != entry_name(declaration.variable)  # the whole entry is meant
+    if not declaration.table.keys().isdisjoint(("line", "field", "encoding", "expand")):
+        return name == declaration.table.get("name") != entry_name(declaration.variable)  # the whole entry is meant
     if session.options.store is not None and session.store != FORWARDED:
         return True
     kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
@@ -69,7 +69,7 @@ def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own
     outcome = outcomes[declaration.variable]
     is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
     if own is not None and (is_callers or outcome.status == "invalid"):
-        return entry(session, Reference(own))
+        return read_entry(session, Reference(own))
     resolver.require(outcomes)
     if outcome.value is None:
         raise NotFoundError(
@@ -81,18 +81,18 @@ def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own
 
 def _find_undeclared(session: Session, name: str) -> ReadValue | None:
     """A variable of a monorepo's app, or a setting that `import` left in the project's dotenv file."""
-    from ...model.standard_names import variable_of
+    from ...model.standard_names import variable_for_name
 
     if (manifest := naming.find_manifest(session)) is None:
         return None
-    variables = list(dict.fromkeys((name, variable_of(manifest.service, name))))
+    variables = list(dict.fromkeys((name, variable_for_name(manifest.service, name))))
     for variable in variables:
         members = naming.list_members(session, variable)
         if len(members) > 1:
             folders = ", ".join(os.path.relpath(each.directory) for each in members)
             raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
         for member in members:
-            with closing(current.resolver_of(session, member)) as resolver:
+            with closing(current.create_resolver(session, member)) as resolver:
                 if (declaration := member.manifest.declarations[variable]).delivery != "never":
                     return _deliver(session, resolver, declaration)
     resolver = current.resolver(session)

@@ -18,25 +18,25 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...cli.options import InternalOptions, flag, optional
-from ...cli.output import STDOUT, shown
+from ...cli.output import STDOUT, escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import age, iso, local
+from ...cli.spans import format_age, format_iso, format_local
 from ...errors import CorruptError, FactoryWagerError, NotFoundError, UnavailableError
 from ...model import Foreign, Info, Ref, Secret
 from ...model.home import records_home
 from ...model.named_tuple import NamedTuple
-from ...project.location import here, may_have_project
+from ...project.location import get_current_directory, may_have_project
 from ...project.naming import find_manifest, find_variable, match_name, open_for_hints
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...project.inventory import Inventory, Place
+    from ...project.inventory import Inventory, ValueLocation
     from ...rotation.status import RotationStatus
     from .documents import Listed
 
-_OWN = "bun"  # Bun and this library write the same form; nothing distinguishes one's entries from the other's
+_OWN_WRITER = "bun"  # Bun and this library write the same form; nothing distinguishes one's entries from the other's
 
 
 class Options(InternalOptions):
@@ -73,11 +73,11 @@ class _Row(NamedTuple):
     value: str | None
     is_protected: bool = False
     status: RotationStatus | None = None
-    place: Place | None = None
+    place: ValueLocation | None = None
 
     @property
     def writer(self) -> str:
-        return self.entry.writer if isinstance(self.entry, Foreign) else _OWN
+        return self.entry.writer if isinstance(self.entry, Foreign) else _OWN_WRITER
 
     @property
     def expires(self) -> datetime | None:
@@ -86,8 +86,14 @@ class _Row(NamedTuple):
 
 def run(session: Session, options: Options) -> Result[list[Listed]]:
     session.tolerate_broken_manifest()
-    services = (None,) if options.all else session.own if session.shared is None else (*session.own, session.shared)
-    rows = _rows(session, options, services)
+    services = (
+        (None,)
+        if options.all
+        else session.services
+        if session.shared_service is None
+        else (*session.services, session.shared_service)
+    )
+    rows = _list_rows(session, options, services)
     inventory = None if options.all or options.store else _take_inventory(session, options)
     failure = None if inventory is None else _report_failures(session, inventory)
     if inventory is not None:
@@ -96,19 +102,21 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         return Result(text=str(len(rows)), failure=failure)
     if options.names:
         return Result(text="\n".join(_name(row, options) for row in rows) if rows else None, failure=failure)
-    statuses = _statuses(session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None])
+    statuses = _read_rotation_statuses(
+        session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None]
+    )
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
     like = f" matching {options.pattern}" if options.pattern else ""
     whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
     notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
-    if inventory is not None and (unlisted := _name_others(inventory)):
+    if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
-        from ..whereabouts import list_quietly, others, own_service, said_of
+        from ..whereabouts import find_legacy_service, format_service_hint, list_foreign_entries, list_quietly
 
-        if (own := own_service(session)) is not None:
-            notes.append(said_of(own))
-        elif not options.all_writers and others(session):
+        if (own := find_legacy_service(session)) is not None:
+            notes.append(format_service_hint(own))
+        elif not options.all_writers and list_foreign_entries(session):
             notes.append(
                 "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
                 "adopt`"
@@ -145,7 +153,7 @@ def _report_failures(session: Session, inventory: Inventory) -> FactoryWagerErro
 
 def _add_places(session: Session, options: Options, rows: list[_Row], inventory: Inventory) -> list[_Row]:
     """Mark the protected secrets, and list each variable from its strongest store, or else from its source."""
-    chosen: dict[str, Place] = {}
+    chosen: dict[str, ValueLocation] = {}
     for place in sorted(inventory.places, key=lambda place: (place.ref is None, not place.is_used)):
         if place.is_selected and place.error is None:
             chosen.setdefault(place.variable, place)
@@ -153,7 +161,7 @@ def _add_places(session: Session, options: Options, rows: list[_Row], inventory:
     for place in chosen.values():
         info = place.info or Info(session.service, place.declaration.entry, place.kind)
         is_listed = place.operations is not None and place.operations.name == session.store
-        if not (is_listed and info.service in session.own) and _wanted(session, info, options):
+        if not (is_listed and info.service in session.services) and _matches_pattern(session, info, options):
             value = _read_place(session, inventory, place) if options.show and not place.is_protected else None
             added.setdefault(info.name, _Row(info, value, place.is_protected, place=place))
     protected: set[Ref] = set()
@@ -167,19 +175,19 @@ def _add_places(session: Session, options: Options, rows: list[_Row], inventory:
         for row in rows
         if row.entry.name not in added or isinstance(row.entry, Foreign)
     ]
-    return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared)
+    return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared_service)
 
 
-def _read_place(session: Session, inventory: Inventory, place: Place) -> str | None:
+def _read_place(session: Session, inventory: Inventory, place: ValueLocation) -> str | None:
     try:
         secret = session.run(inventory.read_value(place))
     except FactoryWagerError as error:
         session.output.warning(f"{place.variable}: {error}")
         return None
-    return None if secret is None else _text(session, session.service, place.declaration.entry, secret)
+    return None if secret is None else _reveal_text(session, session.service, place.declaration.entry, secret)
 
 
-def _name_others(inventory: Inventory) -> list[str]:
+def _list_other_profiles(inventory: Inventory) -> list[str]:
     """The other profiles and apps that have values of their own."""
     here = inventory.resolvers[0].project.directory
     others = (place.resolver for place in inventory.places if not place.is_selected and place.ref is not None)
@@ -193,27 +201,27 @@ def _name_others(inventory: Inventory) -> list[str]:
     )
 
 
-def _rows(session: Session, options: Options, services: Sequence[str | None]) -> list[_Row]:
+def _list_rows(session: Session, options: Options, services: Sequence[str | None]) -> list[_Row]:
     """The entries of these services; one whose name an earlier service has is hidden by that one, as for `get`."""
     infos: list[Info] = []
     for service in services:
         there = {info.name for info in infos}
         found = session.run(session.operations.list(service))
-        infos += [info for info in found if _wanted(session, info, options) and info.name not in there]
+        infos += [info for info in found if _matches_pattern(session, info, options) and info.name not in there]
     rows = _read_rows(session, infos) if options.show else [_Row(info, None) for info in infos]
     if options.all_writers:
         operations = session.operations
         for entry in (each for name in services for each in session.run(operations.list_foreign(name, nameless=True))):
-            if not _wanted(session, entry, options):
+            if not _matches_pattern(session, entry, options):
                 continue
             rows.append(_Row(entry, _foreign_value(session, entry) if options.show else None))
         rows.sort(key=lambda row: (row.entry.service, row.entry.name, row.writer))
     return rows
 
 
-def _statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatus]:
+def _read_rotation_statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatus]:
     """The states of their rotations.  This never prompts, and its failures hide no entries."""
-    has_project = may_have_project(here())
+    has_project = may_have_project(get_current_directory())
     try:
         has_rotations = os.path.isdir(records_home("rotations", session.store))
     except UnavailableError:
@@ -221,7 +229,7 @@ def _statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatu
     if not infos or not (has_project or has_rotations):
         return {}
     from ...project import current
-    from ...rotation.status import statuses
+    from ...rotation.status import read_rotation_statuses
 
     operations = session.operations.internally("rotations")
     operations.interactive = False
@@ -230,18 +238,18 @@ def _statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatu
             resolver = current.resolver(session) if has_project else None
         except NotFoundError:
             resolver = None
-        return session.run(statuses(operations, infos, resolver))
+        return session.run(read_rotation_statuses(operations, infos, resolver))
     except FactoryWagerError as error:
         session.output.warning(f"cannot show rotation status: {error}")
         return {}
 
 
-def _wanted(session: Session, entry: Info | Foreign, options: Options) -> bool:
+def _matches_pattern(session: Session, entry: Info | Foreign, options: Options) -> bool:
     return options.pattern is None or match_name(session, options.pattern, Ref(entry.service, entry.name))
 
 
 def _name(row: _Row, options: Options) -> str:
-    return shown(f"{row.entry.service}/{row.entry.name}" if options.all else row.entry.name)
+    return escape_text(f"{row.entry.service}/{row.entry.name}" if options.all else row.entry.name)
 
 
 def _read_rows(session: Session, infos: list[Info]) -> list[_Row]:
@@ -256,7 +264,7 @@ def _read_rows(session: Session, infos: list[Info]) -> list[_Row]:
             else:
                 session.output.warning(str(error))
         for name, secret in values.items():
-            found[service, name] = _text(session, service, name, secret)
+            found[service, name] = _reveal_text(session, service, name, secret)
     return [_Row(info, found.get((info.service, info.name)), (info.service, info.name) in protected) for info in infos]
 
 
@@ -266,10 +274,10 @@ def _foreign_value(session: Session, entry: Foreign) -> str | None:
     except CorruptError as error:
         session.output.warning(str(error))
         return None
-    return None if secret is None else _text(session, entry.service, entry.name, secret)
+    return None if secret is None else _reveal_text(session, entry.service, entry.name, secret)
 
 
-def _text(session: Session, service: str, name: str, secret: Secret) -> str | None:
+def _reveal_text(session: Session, service: str, name: str, secret: Secret) -> str | None:
     try:
         return secret.reveal()
     except CorruptError as error:
@@ -284,10 +292,10 @@ def _document(options: Options, row: _Row) -> Listed:
         "service": row.entry.service,
         "name": row.entry.name,
         "store": row.entry.store,
-        "created": iso(row.entry.created),
-        "modified": iso(row.entry.modified),
-        "expires": iso(row.expires),
-        "due": iso(row.status and row.status.due),
+        "created": format_iso(row.entry.created),
+        "modified": format_iso(row.entry.modified),
+        "expires": format_iso(row.expires),
+        "due": format_iso(row.status and row.status.due),
         "rotation": row.status and row.status.state,
     }
     if options.all_writers:
@@ -315,23 +323,23 @@ def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
         columns = {"SERVICE": [row.entry.service for row in rows]} | columns
     if options.all_writers:
         columns["WRITER"] = [row.writer for row in rows]
-    columns["MODIFIED"] = [local(row.entry.modified) for row in rows]
-    columns["AGE"] = [age(row.entry.modified or row.entry.created) for row in rows]
-    columns["EXPIRES"] = [local(row.expires) for row in rows]
+    columns["MODIFIED"] = [format_local(row.entry.modified) for row in rows]
+    columns["AGE"] = [format_age(row.entry.modified or row.entry.created) for row in rows]
+    columns["EXPIRES"] = [format_local(row.expires) for row in rows]
     if any(row.place for row in rows):
         columns["SOURCE"] = [row.entry.store for row in rows]
     if any(row.is_protected for row in rows) and not options.show:
         columns["PROTECTED"] = ["yes" if row.is_protected else "-" for row in rows]
     if any(row.status for row in rows):
-        columns["ROTATION"] = [_said(row.status) for row in rows]
+        columns["ROTATION"] = [_format_rotation(row.status) for row in rows]
     if options.show:
         columns["VALUE"] = ["(protected)" if row.is_protected else row.value or "?" for row in rows]
     spare = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
     return Table(list(columns), list(zip(*columns.values(), strict=True)), spare)
 
 
-def _said(status: RotationStatus | None) -> str:
+def _format_rotation(status: RotationStatus | None) -> str:
     """``draining``, or the date from which on it is due."""
     if status is None:
         return "-"
-    return status.state or f"due {local(status.due)}"
+    return status.state or f"due {format_local(status.due)}"

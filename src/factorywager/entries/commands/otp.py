@@ -10,25 +10,25 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from ...cli.options import CopyingOptions, argument
+from ...cli.options import ClipboardOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CorruptError
-from ...formats.one_time import SHORTEST_SEED, OneTimeCodes
+from ...formats.one_time import MIN_SEED_LENGTH, OneTimeCodes
 from ...model import Secret
 from ..labels import label_secret
-from .get import find
+from .get import find_value
 
 if TYPE_CHECKING:
     from .documents import Copied, OneTimeCode
 
 
-class Options(CopyingOptions):
+class Options(ClipboardOptions):
     name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
 
 
 def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
-    ref, secret, _ = find(session, options.name)
+    ref, secret, _ = find_value(session, options.name)
     try:
         codes = OneTimeCodes.read(secret.reveal())
     except CorruptError as error:
@@ -36,16 +36,16 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
         raise
     finally:
         secret.wipe()
-    if len(codes.secret) < SHORTEST_SEED:
+    if len(codes.secret) < MIN_SEED_LENGTH:
         session.output.warning(
             f"{label_secret(session, ref)} is too short for a setup key; if it is a password, this code is meaningless"
         )
     now = time.time()
     code, left = codes.at(now), codes.period - int(now) % codes.period
     if options.copies:
-        from .copying import copied
+        from .copying import copy_secret
 
-        return copied(session, ref, Secret(code), options, "the one-time code for ")
+        return copy_secret(session, ref, Secret(code), options, "the one-time code for ")
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": left},
         text=code,

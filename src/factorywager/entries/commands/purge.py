@@ -12,16 +12,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.options import ConfirmedOptions, argument
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
-from ...migration.reference_warnings import warn_of_files
+from ...migration.reference_warnings import warn_of_referring_files
 from ...model.ref import describe_store
-from ...project.demands import warn_of_need
-from ...project.leftovers import warn_of_leftover
-from ...project.naming import to_change
+from ...project.demands import warn_if_required
+from ...project.leftovers import warn_if_value_remains
+from ...project.naming import resolve_for_changing
 from ..labels import label_secret
-from ..purging import UNREACHED, purge
+from ..purging import PURGE_LIMITATIONS, purge
 
 if TYPE_CHECKING:
     from ...history.commands.documents import Purged
@@ -32,16 +32,16 @@ class Options(ConfirmedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Purged]:
-    ref = to_change(session, options.name)
-    warn_of_need(session, ref)
-    warn_of_files(session, ref, purging=True)
+    ref = resolve_for_changing(session, options.name)
+    warn_if_required(session, ref)
+    warn_of_referring_files(session, ref, purging=True)
     label = label_secret(session, ref)
     if session.may_confirm(ref):
         session.confirm(
-            ref, f"Permanently delete {shown(label)} and its history? `fw scan` will no longer find copies of it."
+            ref, f"Permanently delete {escape_text(label)} and its history? `fw scan` will no longer find copies of it."
         )
-    purged = session.run(purge(session.operations, ref, rehearsing=options.dry_run))
-    warn_of_leftover(session, options.name, ref)
+    purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
+    warn_if_value_remains(session, options.name, ref)
     runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
     versions = f"{purged.versions} version{'' if purged.versions == 1 else 's'}"
     return Result(
@@ -51,9 +51,9 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "store": session.store,
             "versions": purged.versions,
             "runs": dict(purged.runs),
-            "unreached": list(UNREACHED),
+            "unreached": list(PURGE_LIMITATIONS),
             "dry_run": options.dry_run,
         },
-        text="\n".join(["Not removed:", *(f"  {each}" for each in UNREACHED)]),
-        answer=f"{options.done('removed', 'remove')} {label} from {describe_store(session.store)}: {versions}{runs}",
+        text="\n".join(["Not removed:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
+        answer=f"{options.tense('removed', 'remove')} {label} from {describe_store(session.store)}: {versions}{runs}",
     )

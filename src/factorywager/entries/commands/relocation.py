@@ -7,26 +7,42 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...chain.verbs.protecting import can_protect
-from ...cli.options import ConfirmedOptions, argument, name_to_store, option, optional
-from ...cli.output import shown
+from ...cli.options import ConfirmedOptions, argument, option, optional, parse_new_name
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...errors import ArgumentValueError, CanceledError, ConflictError
-from ...migration.reference_warnings import warn_of_files
+from ...migration.reference_warnings import warn_of_referring_files
 from ...model import Ref
 from ...model.ref import describe_store, entry_name, is_reserved, is_variable
-from ...model.reference import Reference, is_reference, parse, written
+from ...model.reference import Reference, format_reference, is_reference, parse
 from ...model.secret import is_protected
 from ...operations.limits import PlannedEntry, require_fit
-from ...project.leftovers import create_named_set, warn_if_unused
-from ...project.naming import find_entry, find_project, is_project_service, list_declarations, to_store, words
+from ...project.leftovers import create_reported_set, warn_if_unused
+from ...project.naming import (
+    find_entry,
+    find_project,
+    format_command_argument,
+    is_project_service,
+    list_declarations,
+    resolve_for_storing,
+)
 from ..labels import label_secret
-from ..moving import EntryLocation, Original, bring, bring_key, bring_leak, fitted, original, remove
+from ..moving import (
+    EntryLocation,
+    SourceEntry,
+    copy_leak_records,
+    copy_protection_key,
+    fit_to_store,
+    read_source_entry,
+    remove_source,
+    write_entry_copy,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
-    from ..protecting import Plan
+    from ..protecting import ProtectionPlan
     from .documents import Brought, EntryPlace
 
 
@@ -34,12 +50,14 @@ class RelocationOptions(ConfirmedOptions):
     """The options of `copy` and `rename`."""
 
     name: str = argument("NAME", "name of the secret")
-    target: str | None = optional("TARGET", "new name, or an fw:// reference", read=name_to_store)
+    target: str | None = optional("TARGET", "new name, or an fw:// reference", read=parse_new_name)
     to_service: str | None = option("--to-service", "SERVICE", "destination service")
     to_store: str | None = option("--to-store", "STORE", "destination store")
 
 
-def relocated(session: Session, options: RelocationOptions, source: Ref, *, removes: bool = False) -> Result[Brought]:
+def relocate_secret(
+    session: Session, options: RelocationOptions, source: Ref, *, removes: bool = False
+) -> Result[Brought]:
     """Copy an entry to the place that the options name.
 
     Args:
@@ -55,8 +73,8 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         raise old.operations.error(
             ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
         )
-    new = _target(session, options, old, removes=removes)
-    there: Original | None = None
+    new = _resolve_target(session, options, old, removes=removes)
+    source_entry: SourceEntry | None = None
     try:
         session.run(new.operations.exists(new.ref))  # which also gives the store its name
         if new.ref == old.ref and new.operations.name == old.operations.name:
@@ -66,33 +84,40 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         if session.run(old.operations.find_protected(source.service, [source.name])):
             _require_protection(session, old, new)
             session.allow_protected([source])
-        there = session.run(original(old))
-        session.run(require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, there.value)], _advise_target))
-        kept, lost = session.run(fitted(there, new.operations))
-        runs = _runs(session, old, new) if removes else []
-        exposed = _plan_target(session, new) if there.is_protected else None
-        _demand_leave(session, options, new, there, lost if removes else [], exposed)
+        source_entry = session.run(read_source_entry(old))
+        session.run(
+            require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, source_entry.value)], _advise_target)
+        )
+        kept, lost = session.run(fit_to_store(source_entry, new.operations))
+        runs = _describe_affected_runs(session, old, new) if removes else []
+        exposed = _plan_target(session, new) if source_entry.is_protected else None
+        _confirm_losses(session, options, new, source_entry, lost if removes else [], exposed)
         if options.dry_run:
-            _rehearse(session, old, new, there, removes=removes)
+            _dry_run(session, old, new, source_entry, removes=removes)
         else:
-            if there.is_protected:
+            if source_entry.is_protected:
                 _prepare_target(session, old, new, exposed)
-            session.run(bring(kept, new))
-            session.run(bring_leak(old, new))
+            session.run(write_entry_copy(kept, new))
+            session.run(copy_leak_records(old, new))
             if removes:
-                session.run(remove(old, there, new))
+                session.run(remove_source(old, source_entry, new))
     finally:
-        if there is not None:
-            there.wipe()
+        if source_entry is not None:
+            source_entry.wipe()
         if new.operations is not old.operations:
             new.operations.close()
-    session.once(create_named_set).update((each.operations.name, each.ref) for each in (old, new))
-    _warn_of_places(session, old, new, removes=removes)
+    session.get_cached(create_reported_set).update((each.operations.name, each.ref) for each in (old, new))
+    _warn_of_stale_references(session, old, new, removes=removes)
     verb = ("renamed", "rename") if removes else ("copied", "copy")
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
-        lambda: {"source": _entry(old), "target": _entry(new), "lost": lost, "dry_run": options.dry_run},
-        note=[f"{options.done(*verb)} {_describe_move(session, old, new)}{without}", *runs],
+        lambda: {
+            "source": _describe_location(old),
+            "target": _describe_location(new),
+            "lost": lost,
+            "dry_run": options.dry_run,
+        },
+        note=[f"{options.tense(*verb)} {_describe_move(session, old, new)}{without}", *runs],
     )
 
 
@@ -104,7 +129,9 @@ def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> 
     )
 
 
-def _target(session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool) -> EntryLocation:
+def _resolve_target(
+    session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool
+) -> EntryLocation:
     """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
     text, provider = options.target, None
     if text is None and options.to_service is None and options.to_store is None:
@@ -121,12 +148,18 @@ def _target(session: Session, options: RelocationOptions, old: EntryLocation, *,
         service = old.ref.service if removes or text is None else session.service
         ref = Ref.of(options.to_service or service, text or old.ref.name)
     store = options.to_store or provider
-    there = session if store is None else session.switch_store(store, session.another(store))
+    target_session = session if store is None else session.switch_store(store, session.open_store(store))
     if is_project_service(session, ref.service):
-        found = find_entry(there, written(ref), reading=False) if text is None else to_store(there, written(ref))
-        is_respelled = removes and there is session and found == old.ref and not session.in_project  # leaves no twin
+        found = (
+            find_entry(target_session, format_reference(ref), reading=False)
+            if text is None
+            else resolve_for_storing(target_session, format_reference(ref))
+        )
+        is_respelled = (
+            removes and target_session is session and found == old.ref and not session.in_project
+        )  # leaves no twin
         ref = ref if found is None or is_respelled else found
-    return EntryLocation(old.operations if store is None else there.operations, ref)
+    return EntryLocation(old.operations if store is None else target_session.operations, ref)
 
 
 def _advise_target(*_: object) -> str:
@@ -149,11 +182,12 @@ def _require_protection(session: Session, old: EntryLocation, new: EntryLocation
             ArgumentValueError,
             f"the secret is protected, which the {new.operations.name} store does not support; nothing was changed",
             old.ref,
-            hint=f"to store it there unprotected, first run `fw protect --undo {words(session, old.ref)}`",
+            hint="to store it there unprotected, first run `fw protect --undo "
+            f"{format_command_argument(session, old.ref)}`",
         )
 
 
-def _plan_target(session: Session, new: EntryLocation) -> Plan | None:
+def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
     """Return the plan to protect a target that exists: its versions may equal the protected value."""
     from ..protecting import plan_protection
 
@@ -163,23 +197,23 @@ def _plan_target(session: Session, new: EntryLocation) -> Plan | None:
     return plan if plan.readable else None
 
 
-def _prepare_target(session: Session, old: EntryLocation, new: EntryLocation, exposed: Plan | None) -> None:
+def _prepare_target(session: Session, old: EntryLocation, new: EntryLocation, exposed: ProtectionPlan | None) -> None:
     from ..protecting import protect_entry
 
-    session.run(bring_key(old, new))
+    session.run(copy_protection_key(old, new))
     if exposed is not None:
         session.run(protect_entry(new.operations, exposed))
 
 
-def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
+def _describe_affected_runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
     """Notes on runs that know the entry by its old name.
 
     Raises:
         ConflictError: one of them is not finished.
     """
-    from ..purging import runs_about
+    from ..purging import count_undoable_runs
 
-    found = session.run(runs_about(session.operations, old.ref))
+    found = session.run(count_undoable_runs(session.operations, old.ref))
     if not found:
         return []
     kinds = " or ".join("imports or migrations" if name == "migrations" else name for name in found)
@@ -187,24 +221,24 @@ def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[
     return [f"undoing earlier {kinds} will not affect {target}"]
 
 
-def _demand_leave(
+def _confirm_losses(
     session: Session,
     options: RelocationOptions,
     new: EntryLocation,
-    there: Original,
+    source_entry: SourceEntry,
     lost: Sequence[str],
-    exposed: Plan | None,
+    exposed: ProtectionPlan | None,
 ) -> None:
     """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
-    present = session.run((new.operations if there.is_protected else new.operations.stored()).get(new.ref))
+    present = session.run((new.operations if source_entry.is_protected else new.operations.stored()).get(new.ref))
     reasons = []
     if present is not None:
-        if present != there.value:
-            reasons.append(f"{shown(str(new))} already has a different value")
+        if present != source_entry.value:
+            reasons.append(f"{escape_text(str(new))} already has a different value")
         present.wipe()
     if exposed is not None and (exposed.versions or exposed.runs):
-        reasons.append(f"protecting {shown(str(new))} deletes its previous versions and undo data")
-    if lost and any(is_protected(each.value) for each in there.former):
+        reasons.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
+    if lost and any(is_protected(each.value) for each in source_entry.former):
         reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
     elif lost:
         reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
@@ -218,22 +252,24 @@ def _demand_leave(
         raise new.operations.error(CanceledError, "nothing was changed", new.ref)
 
 
-def _rehearse(session: Session, old: EntryLocation, new: EntryLocation, there: Original, *, removes: bool) -> None:
+def _dry_run(
+    session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, removes: bool
+) -> None:
     from ...model import Secret
 
-    session.run(new.operations.set(new.ref, Secret(there.value.bytes)))
+    session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
     if removes:
         session.run(old.operations.delete(old.ref))
 
 
-def _warn_of_places(session: Session, old: EntryLocation, new: EntryLocation, *, removes: bool) -> None:
+def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLocation, *, removes: bool) -> None:
     """Name the places that the user has to change."""
     if is_same_store := new.operations.name == old.operations.name:
         warn_if_unused(session, new.ref)
     if not removes:
         return
-    reference = written(new.ref, None if is_same_store else new.operations.name)
-    warn_of_files(session, old.ref, instead=reference)
+    reference = format_reference(new.ref, None if is_same_store else new.operations.name)
+    warn_of_referring_files(session, old.ref, instead=reference)
     if (project := find_project(session, old.ref.service)) is None:
         return
     manifest = project.manifest
@@ -247,10 +283,10 @@ def _warn_of_places(session: Session, old: EntryLocation, new: EntryLocation, *,
         advice = f"add {key} to its declaration"
         renamed = new.ref.name.upper().replace("-", "_")
         is_free = is_variable(renamed) and entry_name(renamed) == new.ref.name and renamed not in manifest.declarations
-        if near and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.said:
+        if near and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.table:
             advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
         session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
 
 
-def _entry(place: EntryLocation) -> EntryPlace:
+def _describe_location(place: EntryLocation) -> EntryPlace:
     return {"service": place.ref.service, "name": place.ref.name, "store": place.operations.name}

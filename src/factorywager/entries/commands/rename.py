@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.naming import to_change
-from .relocation import RelocationOptions, relocated
+from ...project.naming import resolve_for_changing
+from .relocation import RelocationOptions, relocate_secret
 
 if TYPE_CHECKING:
     from .documents import Brought
@@ -24,4 +24,4 @@ class Options(RelocationOptions):
 
 
 def run(session: Session, options: Options) -> Result[Brought]:
-    return relocated(session, options, to_change(session, options.name), removes=True)
+    return relocate_secret(session, options, resolve_for_changing(session, options.name), removes=True)

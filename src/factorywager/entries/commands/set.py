@@ -18,22 +18,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.options import (
+    ClipboardOptions,
     ConfirmedOptions,
-    CopyingOptions,
     InternalOptions,
     argument,
     flag,
-    name_to_store,
     option,
     optional,
+    parse_new_name,
 )
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import after_now
+from ...cli.spans import parse_future_time
 from ...cli.terminal.secret_input import read_secret
 from ...model import Secret
 from ...model.ref import describe_store
-from ...project.naming import find_project, find_variable, to_store
+from ...project.naming import find_project, find_variable, resolve_for_storing
 from ...stores.store import Options as StoreOptions
 from ..labels import label_secret
 
@@ -44,10 +44,10 @@ if TYPE_CHECKING:
     from .documents import Stored
 
 
-class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
+class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
     EXCLUSIVE = (("symbols", "words"), ("show", "copy"), ("show", "clear"), ("show", "dry_run"))
 
-    name: str = argument("NAME", "name of the secret", read=name_to_store)
+    name: str = argument("NAME", "name of the secret", read=parse_new_name)
     value: str | None = optional("VALUE", "the value (- reads standard input), or its length with --generate")
     generate: bool = flag("--generate", help="generate a random value (default: 32 letters and digits)")
     symbols: str | None = option(
@@ -62,7 +62,7 @@ class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
         "--expires",
         "WHEN",
         "expiry date, or a duration such as 90d or 12h; reading an expired secret prints a warning",
-        read=after_now,
+        read=parse_future_time,
     )
 
     @property
@@ -72,17 +72,17 @@ class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    ref = to_store(session, options.name)
+    ref = resolve_for_storing(session, options.name)
     if not session.in_project:
-        return _stored(session, options, ref, options.value)
-    from .declaring import Declaring, advise_sharing
+        return _store_or_generate(session, options, ref, options.value)
+    from .declaring import PendingDeclaration, advise_sharing
 
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else _read(session, options.value, ref)
-    declaring = Declaring.of(session, options.name, ref)
-    result = _stored(session, options, ref, value)
+    declaring = PendingDeclaration.plan(session, options.name, ref)
+    result = _store_or_generate(session, options, ref, value)
     if declaring is not None:
-        result.notes = (*result.notes, declaring.done(dry_run=options.dry_run), *advise_sharing(session, declaring))
+        result.notes = (*result.notes, declaring.apply(dry_run=options.dry_run), *advise_sharing(session, declaring))
     return result
 
 
@@ -90,28 +90,28 @@ def _may_generate(options: Options) -> bool:
     return options.generates or options.copies or options.show or options.lines is not None
 
 
-def _stored(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[Stored]:
+def _store_or_generate(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[Stored]:
     if _may_generate(options):
         from .generated import store_generated
 
         return store_generated(session, options, ref)
-    return store(session, options, ref, value, options.expires)
+    return store_value(session, options, ref, value, options.expires)
 
 
 def _read(session: Session, given: str | None, ref: Ref) -> Secret:
     return read_secret(session, given, f"Value for {find_variable(session, ref) or ref.name}")
 
 
-def store(
+def store_value(
     session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
 ) -> Result[Stored]:
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else _read(session, given, ref)
     has_manifest = find_project(session, ref.service) is not None
     if has_manifest:
-        from ...project.demands import warn_of_rules
+        from ...project.demands import warn_if_invalid
 
-        warn_of_rules(session, ref, value)
+        warn_if_invalid(session, ref, value)
     session.confirm_replacing({ref: value})
     operations = session.operations.declared() if session.in_project or has_manifest else session.operations
     session.run(operations.set(ref, value, StoreOptions(expires=expires)))
@@ -127,5 +127,5 @@ def store(
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
+        note=f"{options.tense('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
     )

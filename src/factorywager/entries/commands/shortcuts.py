@@ -15,22 +15,22 @@ if TYPE_CHECKING:
 DATABASE_NAMES: Final = (*standard_names.DATABASE, *standard_names.MIGRATED_DATABASE)
 
 
-def service_of(session: Session, names: Sequence[str]) -> str:
+def find_shortcut_service(session: Session, names: Sequence[str]) -> str:
     """The project's service if it has one of these entries, else the one that all projects share.
 
     So a command finds what another one has stored, and what `migrate` has moved.
     """
-    if not session.in_project or session.shared is None:
+    if not session.in_project or session.shared_service is None:
         return session.service
-    for service in session.own:
+    for service in session.services:
         found = session.run(session.operations.locked().get_readable(service, list(names)))
         for value in found.values():
             value.wipe()
         if found or found.unreadable:
             return service
-    return session.shared
+    return session.shared_service
 
 
 def choose_service_to_write(session: Session, names: Sequence[str]) -> str:
-    """`service_of`, but never that of an inherited profile."""
-    return select_service(session, service_of(session, names))
+    """`find_shortcut_service`, but never that of an inherited profile."""
+    return select_service(session, find_shortcut_service(session, names))

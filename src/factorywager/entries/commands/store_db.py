@@ -35,32 +35,34 @@ class Options(ConfirmedOptions):
     database: str | None = optional("DATABASE", "database name")
 
 
-def _given(session: Session, options: Options) -> database.Database:
+def _read_credentials(session: Session, options: Options) -> database.DatabaseCredentials:
     """The credentials from the arguments, and from the answers to questions about the rest."""
-    said = {field: given for field in database.FIELDS if (given := getattr(options, field)) is not None}
+    fields = {field: given for field in database.FIELDS if (given := getattr(options, field)) is not None}
 
-    def text(field: str, usual: str | None = None) -> str:
-        given = said.get(field)
-        return database.checked(field, session.prompts.line(field.capitalize(), usual) if given is None else given)
+    def text(field: str, default: str | None = None) -> str:
+        given = fields.get(field)
+        return database.validate_field(
+            field, session.prompts.line(field.capitalize(), default) if given is None else given
+        )
 
     host = text("host", "localhost")
     if not (is_url := host == "-" or "://" in host):
-        said["host"] = host
-    elif len(said) > 1:
+        fields["host"] = host
+    elif len(fields) > 1:
         raise ArgumentValueError("a URL cannot be combined with other arguments")
     else:
         url = Secret(host) if options.host is None else read_secret(session, host, "URL")
-        said = {"port": "5432"} | database.from_url(url)
+        fields = {"port": "5432"} | database.parse_url(url)
     host, port, user, name = text("host", "localhost"), text("port", "5432"), text("user"), text("database")
     if not is_url:
         password = read_secret(session, options.password, "Password")
     else:
-        password = Secret(said["password"]) if "password" in said else session.prompts.secret("Password")
-    return database.Database(host, port, user, password, name)
+        password = Secret(fields["password"]) if "password" in fields else session.prompts.secret("Password")
+    return database.DatabaseCredentials(host, port, user, password, name)
 
 
 def run(session: Session, options: Options) -> Result[StoredMany]:
-    given = _given(session, options)
+    given = _read_credentials(session, options)
     service = choose_service_to_write(session, DATABASE_NAMES)
     session.confirm_replacing({Ref(service, key): value for key, value in given.values().items()})
     session.run(database.store(session.operations, service, given))
@@ -72,6 +74,6 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
             "stored": [] if options.dry_run else names,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {', '.join(names)} for service {service} in "
+        note=f"{options.tense('stored', 'store')} {', '.join(names)} for service {service} in "
         f"{describe_store(session.store)}",
     )

@@ -12,8 +12,8 @@ from ...cli.options import ConfirmedOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
 from ...model import standard_names
-from ...project.naming import to_store_fixed
-from .set import store
+from ...project.naming import resolve_fixed_name
+from .set import store_value
 
 if TYPE_CHECKING:
     from .documents import Stored
@@ -24,5 +24,5 @@ class Options(ConfirmedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    ref = to_store_fixed(session, standard_names.API_TOKEN)
-    return store(session, options, ref, options.token)
+    ref = resolve_fixed_name(session, standard_names.API_TOKEN)
+    return store_value(session, options, ref, options.token)

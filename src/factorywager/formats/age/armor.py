@@ -13,7 +13,7 @@ from ...errors import CorruptError
 _BEGIN: Final = "-----BEGIN AGE ENCRYPTED FILE-----"
 _END: Final = "-----END AGE ENCRYPTED FILE-----"
 _LINE_BYTES: Final = 48  # 64 columns
-_LONGEST_LINE: Final = 1024  # age allows this much white space around the armor
+_MAX_LINE: Final = 1024  # age allows this much white space around the armor
 
 
 def decode_text(pieces: Iterable[bytes]) -> Iterator[str]:
@@ -26,7 +26,7 @@ def decode_text(pieces: Iterable[bytes]) -> Iterator[str]:
 
 def is_armored(start: bytes) -> bool:
     """Return whether a file that starts with these bytes is in ASCII armor."""
-    return "".join(decode_text([start[: 4 * _LONGEST_LINE]])).lstrip().startswith(_BEGIN)
+    return "".join(decode_text([start[: 4 * _MAX_LINE]])).lstrip().startswith(_BEGIN)
 
 
 def remove_armor(pieces: Iterable[bytes]) -> Iterator[bytes]:
@@ -45,22 +45,22 @@ def remove_armor(pieces: Iterable[bytes]) -> Iterator[bytes]:
         return
     lines = _split_lines(decode_text(chain([first], rest)))
     if next(filter(str.strip, lines)) != _BEGIN:
-        raise _invalid("its BEGIN line is damaged")
+        raise _make_armor_error("its BEGIN line is damaged")
     is_last = False
     for line in lines:
         if line == _END:
             if any(map(str.strip, lines)):
-                raise _invalid("there is text after its END line")
+                raise _make_armor_error("there is text after its END line")
             return
         try:
             raw = b64decode(line, validate=True)
         except ValueError:
             raw = b""
         if is_last or not 0 < len(raw) <= _LINE_BYTES or b64encode(raw).decode() != line:
-            raise _invalid("a line is damaged")
+            raise _make_armor_error("a line is damaged")
         is_last = len(raw) < _LINE_BYTES
         yield raw
-    raise _invalid("its END line is missing")
+    raise _make_armor_error("its END line is missing")
 
 
 def _split_lines(pieces: Iterable[str]) -> Iterator[str]:
@@ -68,11 +68,11 @@ def _split_lines(pieces: Iterable[str]) -> Iterator[str]:
     for piece in pieces:
         *lines, begun = (begun + piece).split("\n")
         yield from (line.removesuffix("\r") for line in lines)
-        if len(begun) > _LONGEST_LINE:
-            raise _invalid("a line is too long")
+        if len(begun) > _MAX_LINE:
+            raise _make_armor_error("a line is too long")
     if begun:
         yield begun.removesuffix("\r")
 
 
-def _invalid(reason: str) -> CorruptError:
+def _make_armor_error(reason: str) -> CorruptError:
     return CorruptError(f"invalid ASCII armor: {reason}")

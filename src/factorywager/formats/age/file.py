@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
-from .keys import KEY_BYTES, DeviceIdentity, Identity, Recipient, Stanza, decoded, derived, encoded
+from .keys import KEY_BYTES, DeviceIdentity, Identity, Recipient, Stanza, decode_base64, derive_key, encode_base64
 
-LONGEST_HEADER: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key
+MAX_HEADER_SIZE: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key
 FIRST_LINE: Final = "age-encryption.org/v1"
 
 _ARGUMENTS: Final = {"X25519": 2, "scrypt": 3, "ssh-ed25519": 3, "ssh-rsa": 2}  # the first one is the type
@@ -22,7 +22,7 @@ _CHUNK: Final = 1 << 16
 _TAG: Final = 16
 
 
-class Sealing:
+class AgeEncryptor:
     """Encrypts an age file as a stream.
 
     Attributes:
@@ -35,10 +35,10 @@ class Sealing:
         nonce = os.urandom(_NONCE_BYTES)
         wrapped = [each.wrap(self.key) for each in recipients]
         found = [stanza for each in wrapped for stanza in (each if isinstance(each, list) else [each])]
-        self.header = _encoded(found, self.key) + nonce
-        if len(self.header) > LONGEST_HEADER:
+        self.header = _encode_header(found, self.key) + nonce
+        if len(self.header) > MAX_HEADER_SIZE:
             raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")
-        self._chunks = _Chunks(self.key, nonce)
+        self._chunks = _ChunkCipher(self.key, nonce)
         self._left = bytearray()
 
     def add(self, data: bytes) -> Iterator[bytes]:
@@ -58,7 +58,7 @@ class Sealing:
         return self._chunks.seal(self._left, last=True)
 
 
-def stanzas(data: bytes) -> tuple[list[Stanza], int]:
+def parse_header(data: bytes) -> tuple[list[Stanza], int]:
     """The stanzas at a file's beginning, and where the rest of the file begins.
 
     Raises:
@@ -71,7 +71,7 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
         mark, check = data[at : at + 4], data[at + 4 : at + 47].decode()
         if lines[0].decode() != FIRST_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
             raise ValueError("form")
-        decoded(check, 32)
+        decode_base64(check, 32)
         rest = iter([line.decode() for line in lines[1:]])
         for line in rest:
             _, *arguments = line.split(" ")
@@ -80,7 +80,7 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
                 body += part
             if not re.fullmatch(r"->( [!-~]+)+", line) or len(part) > _COLUMNS:
                 raise ValueError("stanza")
-            found.append(Stanza(tuple(arguments), decoded(body + part)))
+            found.append(Stanza(tuple(arguments), decode_base64(body + part)))
         if not found:
             raise ValueError("recipients")
     except (ValueError, StopIteration):
@@ -93,18 +93,18 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
     return found, at + 48
 
 
-def key_of(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
+def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
     """The file's key.
 
     Args:
-        data: the file's beginning, at most `LONGEST_HEADER` bytes.
+        data: the file's beginning, at most `MAX_HEADER_SIZE` bytes.
 
     Raises:
         AuthenticationError: none of these opens the file.
         CorruptError: the header is damaged.
         UnavailableError, LockedError: none opens it, and a plugin could not be tried.
     """
-    found, end = stanzas(data)
+    found, end = parse_header(data)
     failures: list[Exception] = []
     for identity in sorted(identities, key=lambda each: isinstance(each, DeviceIdentity)):
         if isinstance(identity, DeviceIdentity):
@@ -116,7 +116,7 @@ def key_of(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> byte
         else:
             key = next(filter(None, map(identity.unwrap, found)), None)
         if key is not None:
-            if _encoded(found, key) != data[:end]:
+            if _encode_header(found, key) != data[:end]:
                 raise CorruptError("the header is damaged")
             return key
     raise next(iter(failures), AuthenticationError("the file is encrypted to a different key"))
@@ -124,16 +124,16 @@ def key_of(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> byte
 
 def encrypt(data: bytes, recipients: Sequence[Recipient]) -> bytes:
     """Return a small file with these contents."""
-    sealing = Sealing(recipients)
+    sealing = AgeEncryptor(recipients)
     return b"".join([sealing.header, *sealing.add(data), sealing.end()])
 
 
 def decrypt(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
-    """Return the contents of a small file; raises what `key_of` and `contents` do."""
-    return b"".join(contents(io.BytesIO(data[stanzas(data)[1] :]).read, key_of(data, identities)))
+    """Return the contents of a small file; raises what `unwrap_file_key` and `decrypt_chunks` do."""
+    return b"".join(decrypt_chunks(io.BytesIO(data[parse_header(data)[1] :]).read, unwrap_file_key(data, identities)))
 
 
-def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
+def decrypt_chunks(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
     """The contents of a file, piece by piece.
 
     Args:
@@ -146,7 +146,7 @@ def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
     nonce = read(_NONCE_BYTES)
     if len(nonce) != _NONCE_BYTES:
         raise CorruptError("the file is truncated")
-    chunks = _Chunks(key, nonce)
+    chunks = _ChunkCipher(key, nonce)
     chunk, is_first = read(_CHUNK + _TAG), True
     while True:
         following = read(_CHUNK + _TAG)
@@ -159,13 +159,13 @@ def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
         chunk, is_first = following, False
 
 
-class _Chunks:
+class _ChunkCipher:
     """Seals the chunks of one file, or opens them, one after the other."""
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
         from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
-        self._cipher = ChaCha20Poly1305(derived(key, nonce, b"payload"))
+        self._cipher = ChaCha20Poly1305(derive_key(key, nonce, b"payload"))
         self._number = 0
 
     def seal(self, text: bytes | bytearray | memoryview, *, last: bool = False) -> bytes:
@@ -186,11 +186,11 @@ class _Chunks:
 
 def encode_stanza(stanza: Stanza) -> str:
     """Return the lines of a stanza, as in a header or a message to a plugin."""
-    body = encoded(stanza.body)
+    body = encode_base64(stanza.body)
     lines = [body[at : at + _COLUMNS] for at in range(0, len(body) + 1, _COLUMNS)]
     return "\n".join([" ".join(("->", *stanza.arguments)), *lines, ""])
 
 
-def _encoded(found: Sequence[Stanza], key: bytes) -> bytes:
+def _encode_header(found: Sequence[Stanza], key: bytes) -> bytes:
     text = f"{FIRST_LINE}\n{''.join(map(encode_stanza, found))}---".encode()
-    return text + b" " + encoded(hmac.digest(derived(key, b"", b"header"), text, "sha256")).encode() + b"\n"
+    return text + b" " + encode_base64(hmac.digest(derive_key(key, b"", b"header"), text, "sha256")).encode() + b"\n"

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, AuthenticationError, CorruptError, UnavailableError
 from .armor import decode_text, is_armored, remove_armor
-from .file import FIRST_LINE, decrypt, stanzas
+from .file import FIRST_LINE, decrypt, parse_header
 from .keys import (
     SECRET_PREFIX,
     Passphrase,
@@ -86,7 +86,7 @@ class SshIdentity:
             wire, _ = split_ssh_fields(raw[at:], 2)
             (kind,) = split_ssh_fields(wire, 1)
         except ValueError:
-            raise _damaged(self._where) from None
+            raise _make_damaged_error(self._where) from None
         if kind not in _SSH_TYPES:
             raise self._unsupported()
         return wire
@@ -115,7 +115,7 @@ class SshIdentity:
                 hint="run `ssh-keygen -p -f FILE` to encrypt the key with the default cipher",
             ) from None
         except ValueError:
-            raise _damaged(self._where) from None
+            raise _make_damaged_error(self._where) from None
         if not isinstance(private, Ed25519PrivateKey | RSAPrivateKey):
             raise self._unsupported()
         return private
@@ -130,7 +130,7 @@ class SshIdentity:
         for passphrase in self._ask():
             with suppress(ValueError, TypeError, InvalidTag):
                 return load(self._pem, passphrase)
-        raise _wrong_passphrase(self._where)
+        raise _make_passphrase_error(self._where)
 
     def _unsupported(self) -> ArgumentValueError:
         return ArgumentValueError(
@@ -166,7 +166,7 @@ def read_identities(
     if ssh:  # PEM allows other text around its blocks (RFC 7468, section 2)
         lines = [(number, line) for number, line in lines if line.upper().startswith(SECRET_PREFIX)]
     elif any("PRIVATE KEY-----" in line for _, line in lines):
-        raise _damaged(where)
+        raise _make_damaged_error(where)
     found: list[PrivateKey | SshIdentity | PluginIdentity] = [*ssh]
     unsupported = []
     for number, line in lines:
@@ -207,22 +207,22 @@ def _parse_age_key(line: str, place: str) -> PrivateKey:
 def _decrypt_file(raw: bytes, where: str, ask: Callable[[], Sequence[bytes]]) -> bytes:
     try:
         binary = b"".join(remove_armor([raw]))
-        if stanzas(binary)[0][0].arguments[0] != "scrypt":
+        if parse_header(binary)[0][0].arguments[0] != "scrypt":
             raise ArgumentValueError(f"{where} is encrypted to a key, not with a passphrase", hint=_WHICH_FILE)
         passphrases = [Passphrase(each) for each in ask()]
         try:
             return decrypt(binary, passphrases)
         except AuthenticationError:
-            raise _wrong_passphrase(where) from None
+            raise _make_passphrase_error(where) from None
     except CorruptError as error:
         raise AuthenticationError(f"cannot decrypt {where}: {error.message}", hint="try another copy of it") from None
 
 
-def _wrong_passphrase(where: str) -> AuthenticationError:
+def _make_passphrase_error(where: str) -> AuthenticationError:
     return AuthenticationError(f"incorrect passphrase for {where}", hint="nothing was changed; try again")
 
 
-def _damaged(where: str) -> AuthenticationError:
+def _make_damaged_error(where: str) -> AuthenticationError:
     return AuthenticationError(
         f"the SSH key in {where} is damaged", hint="check that the whole key was copied, with its line breaks"
     )

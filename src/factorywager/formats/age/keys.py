@@ -19,8 +19,8 @@ KEY_BYTES: Final = 16  # of a file's key
 _LABEL: Final = b"age-encryption.org/v1/"
 _NO_NONCE: Final = bytes(12)  # each of these keys encrypts once
 _SALT_BYTES: Final = 16
-_WORK: Final = 18  # log2: 256 MiB and about a second, as `age` has it
-_MOST_WORK: Final = 20  # a forged file must not take all memory
+_WORK_FACTOR: Final = 18  # log2: 256 MiB and about a second, as `age` has it
+_MAX_WORK_FACTOR: Final = 20  # a forged file must not take all memory
 _PRIME: Final = 2**255 - 19  # of Curve25519
 _D: Final = -121665 * pow(121666, -1, _PRIME)  # of edwards25519
 
@@ -64,13 +64,15 @@ class DeviceIdentity(Protocol):
 class Passphrase:
     """A passphrase, which encrypts and opens.  A file that one opens has no other recipient."""
 
-    def __init__(self, phrase: bytes, work: int = _WORK) -> None:
+    def __init__(self, phrase: bytes, work: int = _WORK_FACTOR) -> None:
         self._phrase = phrase
         self._work = work
 
     def wrap(self, key: bytes) -> Stanza:
         salt = os.urandom(_SALT_BYTES)
-        return Stanza(("scrypt", encoded(salt), str(self._work)), _sealed(self._stretched(salt, self._work), key))
+        return Stanza(
+            ("scrypt", encode_base64(salt), str(self._work)), _wrap_file_key(self._derive_key(salt, self._work), key)
+        )
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
         if stanza.arguments[0] != "scrypt":
@@ -79,13 +81,13 @@ class Passphrase:
             _, salt, work = stanza.arguments
             if int(work) < 1 or str(int(work)) != work:
                 raise ValueError(work)
-            if int(work) > _MOST_WORK:
-                raise CorruptError(f"the scrypt work factor is above the limit of {_MOST_WORK}")
-            return _opened(self._stretched(decoded(salt, _SALT_BYTES), int(work)), stanza.body)
+            if int(work) > _MAX_WORK_FACTOR:
+                raise CorruptError(f"the scrypt work factor is above the limit of {_MAX_WORK_FACTOR}")
+            return _unwrap_file_key(self._derive_key(decode_base64(salt, _SALT_BYTES), int(work)), stanza.body)
         except ValueError:
-            raise _damaged() from None
+            raise _make_damaged_error() from None
 
-    def _stretched(self, salt: bytes, work: int) -> bytes:
+    def _derive_key(self, salt: bytes, work: int) -> bytes:
         from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
         return Scrypt(_LABEL + b"scrypt" + salt, 32, 1 << work, 8, 1).derive(self._phrase)
@@ -115,15 +117,15 @@ class PublicKey(NamedTuple):
 
         secret = X25519PrivateKey.generate()
         share = secret.public_key().public_bytes_raw()
-        wrapping = self.agreed(_exchanged(secret.private_bytes_raw(), self.point), share)
-        return Stanza((*self.name, encoded(share)), _sealed(wrapping, key))
+        wrapping = self.derive_wrapping_key(_x25519(secret.private_bytes_raw(), self.point), share)
+        return Stanza((*self.name, encode_base64(share)), _wrap_file_key(wrapping, key))
 
-    def agreed(self, shared: bytes, share: bytes) -> bytes:
+    def derive_wrapping_key(self, shared: bytes, share: bytes) -> bytes:
         """The key that both sides derive from their shared secret, and from the sender's public part."""
         label = _LABEL + self.name[0].encode()
         if self.wire:
-            shared = _exchanged(derived(b"", self.wire, label), shared)
-        return derived(shared, share + self.point, label)
+            shared = _x25519(derive_key(b"", self.wire, label), shared)
+        return derive_key(shared, share + self.point, label)
 
 
 class PrivateKey:
@@ -131,7 +133,7 @@ class PrivateKey:
 
     def __init__(self, secret: bytes, wire: bytes = b"") -> None:
         self._secret = secret
-        self.public = PublicKey(_exchanged(secret, (9).to_bytes(32, "little")), wire)
+        self.public = PublicKey(_x25519(secret, (9).to_bytes(32, "little")), wire)
 
     def __str__(self) -> str:
         return _bech32(SECRET_PREFIX.lower(), self._secret).upper()
@@ -142,10 +144,10 @@ class PrivateKey:
             return None
         try:
             (share,) = stanza.arguments[len(name) :]
-            point = decoded(share, 32)
-            return _opened(self.public.agreed(_exchanged(self._secret, point), point), stanza.body)
+            point = decode_base64(share, 32)
+            return _unwrap_file_key(self.public.derive_wrapping_key(_x25519(self._secret, point), point), stanza.body)
         except ValueError:
-            raise _damaged() from None
+            raise _make_damaged_error() from None
 
 
 class RsaPublicKey(NamedTuple):
@@ -178,7 +180,7 @@ class RsaPrivateKey:
         try:
             return self._private.decrypt(stanza.body, _oaep())
         except ValueError:
-            raise _damaged() from None
+            raise _make_damaged_error() from None
 
 
 # --- as text ------------------------------------------------------------------------------------
@@ -205,26 +207,26 @@ def format_ssh_key(wire: bytes) -> str:
     return f"{split_ssh_fields(wire, 1)[0].decode()} {b64encode(wire).decode()}"
 
 
-def encoded(raw: bytes) -> str:
+def encode_base64(raw: bytes) -> str:
     """Base64 without padding."""
     return b64encode(raw).rstrip(b"=").decode()
 
 
-def decoded(text: str, size: int | None = None) -> bytes:
+def decode_base64(text: str, size: int | None = None) -> bytes:
     """Decode unpadded base64.
 
     Raises:
         ValueError: it is not canonical, or does not decode to ``size`` bytes.
     """
     raw = b64decode(text + "=" * (-len(text) % 4), validate=True)
-    if encoded(raw) != text or size not in (None, len(raw)):
+    if encode_base64(raw) != text or size not in (None, len(raw)):
         raise ValueError("base64")
     return raw
 
 
 # BIP 173: text with a checksum, for typing
 
-_SIGNS: Final = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
+_ALPHABET: Final = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 _GENERATOR: Final = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
 
 
@@ -232,8 +234,8 @@ def _bech32(kind: str, raw: bytes) -> str:
     padding = -8 * len(raw) % 5
     number, bits = int.from_bytes(raw) << padding, 8 * len(raw) + padding
     data = [number >> at & 31 for at in range(bits - 5, -1, -5)]
-    check = _polymod([*_expanded(kind), *data, *[0] * 6]) ^ 1
-    return f"{kind}1{''.join(_SIGNS[each] for each in (*data, *(check >> 5 * at & 31 for at in range(5, -1, -1))))}"
+    check = _polymod([*_expand_prefix(kind), *data, *[0] * 6]) ^ 1
+    return f"{kind}1{''.join(_ALPHABET[each] for each in (*data, *(check >> 5 * at & 31 for at in range(5, -1, -1))))}"
 
 
 def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
@@ -246,7 +248,7 @@ def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
     if text in (text.lower(), text.upper()) and len(text) == len(kind) + 7 + (8 * size + padding) // 5:
         number = 0
         for sign in text.lower()[len(kind) + 1 : -6]:
-            number = number << 5 | _SIGNS.index(sign)
+            number = number << 5 | _ALPHABET.index(sign)
         raw = (number >> padding).to_bytes(size)
     if _bech32(kind, raw) != text.lower():
         raise ValueError("bech32")
@@ -256,10 +258,10 @@ def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
 def is_bech32(text: str) -> bool:
     """Return whether lower-case text of any length has a valid checksum."""
     kind, _, data = text.rpartition("1")
-    return {*data} <= {*_SIGNS} and _polymod([*_expanded(kind), *map(_SIGNS.index, data)]) == 1
+    return {*data} <= {*_ALPHABET} and _polymod([*_expand_prefix(kind), *map(_ALPHABET.index, data)]) == 1
 
 
-def _expanded(kind: str) -> list[int]:
+def _expand_prefix(kind: str) -> list[int]:
     return [*(ord(sign) >> 5 for sign in kind), 0, *(ord(sign) & 31 for sign in kind)]
 
 
@@ -276,7 +278,7 @@ def _polymod(values: list[int]) -> int:
 # --- primitives ---------------------------------------------------------------------------------
 
 
-def derived(secret: bytes, salt: bytes, purpose: bytes) -> bytes:
+def derive_key(secret: bytes, salt: bytes, purpose: bytes) -> bytes:
     """HKDF-SHA-256, 32 bytes."""
     from cryptography.hazmat.primitives.hashes import SHA256
     from cryptography.hazmat.primitives.kdf.hkdf import HKDF
@@ -284,13 +286,13 @@ def derived(secret: bytes, salt: bytes, purpose: bytes) -> bytes:
     return HKDF(SHA256(), 32, salt, purpose).derive(secret)
 
 
-def _sealed(wrapping: bytes, key: bytes) -> bytes:
+def _wrap_file_key(wrapping: bytes, key: bytes) -> bytes:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
     return ChaCha20Poly1305(wrapping).encrypt(_NO_NONCE, key, None)
 
 
-def _opened(wrapping: bytes, body: bytes) -> bytes | None:
+def _unwrap_file_key(wrapping: bytes, body: bytes) -> bytes | None:
     from cryptography.exceptions import InvalidTag
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
@@ -302,7 +304,7 @@ def _opened(wrapping: bytes, body: bytes) -> bytes | None:
         return None
 
 
-def _exchanged(secret: bytes, point: bytes) -> bytes:
+def _x25519(secret: bytes, point: bytes) -> bytes:
     """X25519 (RFC 7748).
 
     Raises:
@@ -337,8 +339,8 @@ def tag_ssh_key(wire: bytes) -> str:
     """The name of an SSH key in a stanza."""
     from hashlib import sha256
 
-    return encoded(sha256(wire).digest()[:4])
+    return encode_base64(sha256(wire).digest()[:4])
 
 
-def _damaged() -> CorruptError:
+def _make_damaged_error() -> CorruptError:
     return CorruptError("the header is damaged")

@@ -14,8 +14,8 @@ from ...errors import ArgumentValueError
 from .keys import KEY_BYTES, PublicKey, RsaPublicKey, convert_ed25519, decode_age_key, is_bech32, split_ssh_fields
 from .plugins import PluginRecipient, name_plugin
 
-_FEWEST_RSA_BITS: Final = 2048
-MOST_RSA_BITS: Final = 16384  # OpenSSH's limit
+_MIN_RSA_BITS: Final = 2048
+MAX_RSA_BITS: Final = 16384  # OpenSSH's limit
 
 _SSH_TYPE: Final = r"(?:ssh|ecdsa|sk)-[a-z0-9@.-]{1,60}"
 _PUBLIC: Final = re.compile(
@@ -45,7 +45,7 @@ def list_key_lines(text: str) -> list[tuple[int, str]]:
 
 
 def read_recipients(
-    text: str, where: str, warn: Callable[[str], None] | None = None, most_rsa_bits: int = MOST_RSA_BITS
+    text: str, where: str, warn: Callable[[str], None] | None = None, most_rsa_bits: int = MAX_RSA_BITS
 ) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the different public keys in a list that has one on each line.
 
@@ -71,7 +71,7 @@ def read_recipients(
     return list(dict.fromkeys(found))
 
 
-def parse_recipient(line: str, most_rsa_bits: int = MOST_RSA_BITS) -> PublicKey | RsaPublicKey | PluginRecipient:
+def parse_recipient(line: str, most_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | RsaPublicKey | PluginRecipient:
     """Return the key in a line: ``age1…``, or ``ssh-ed25519 …`` or ``ssh-rsa …`` with an optional comment.
 
     Raises:
@@ -116,7 +116,7 @@ def _parse_ssh_key(kind: str, wire: bytes, most_rsa_bits: int) -> PublicKey | Rs
     key: PublicKey | RsaPublicKey
     if kind not in ("ssh-ed25519", "ssh-rsa"):
         raise ArgumentValueError(f"age does not support {kind} keys", hint=_CREATE)
-    bits = _FEWEST_RSA_BITS
+    bits = _MIN_RSA_BITS
     try:
         if kind == "ssh-rsa":
             _, _, modulus = split_ssh_fields(wire)
@@ -124,12 +124,12 @@ def _parse_ssh_key(kind: str, wire: bytes, most_rsa_bits: int) -> PublicKey | Rs
         else:
             _, point = split_ssh_fields(wire)
             key = PublicKey(convert_ed25519(point), wire)
-        if _FEWEST_RSA_BITS <= bits <= most_rsa_bits:
+        if _MIN_RSA_BITS <= bits <= most_rsa_bits:
             key.wrap(bytes(KEY_BYTES))  # fails for an invalid exponent, or a point of low order
             return key
     except ValueError:
         raise ArgumentValueError(f"invalid {kind} key", hint="check that the whole key was copied") from None
-    limit = f"at least {_FEWEST_RSA_BITS} are required"
+    limit = f"at least {_MIN_RSA_BITS} are required"
     if bits > most_rsa_bits:
         limit = f"at most {most_rsa_bits} are supported"
     raise ArgumentValueError(f"the RSA key has {bits} bits, but {limit}", hint=_CREATE)

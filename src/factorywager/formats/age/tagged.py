@@ -11,7 +11,7 @@ import hmac
 from typing import Final, NamedTuple
 
 from ...errors import ArgumentValueError
-from .keys import Stanza, decode_age_key, encoded
+from .keys import Stanza, decode_age_key, encode_base64
 
 _LABEL: Final = b"age-encryption.org/p256tag"
 _KEM: Final = b"KEM\x00\x10"  # DHKEM(P-256, HKDF-SHA256)
@@ -52,7 +52,7 @@ class TaggedKey(NamedTuple):
         cipher = ChaCha20Poly1305(_expand(_SUITE, secret, b"key", context, 32))
         body = cipher.encrypt(_expand(_SUITE, secret, b"base_nonce", context, 12), key, None)
         tag = hmac.digest(_LABEL, share + hashlib.sha256(point).digest()[:4], "sha256")[:4]
-        return Stanza(("p256tag", encoded(tag), encoded(share)), body)
+        return Stanza(("p256tag", encode_base64(tag), encode_base64(share)), body)
 
 
 def _extract(suite: bytes, salt: bytes, label: bytes, material: bytes) -> bytes:

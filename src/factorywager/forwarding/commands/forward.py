@@ -14,7 +14,7 @@ import os
 from collections.abc import Sequence
 
 from ...cli.options import argument, command
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
@@ -34,7 +34,7 @@ def run(session: Session, options: Options) -> Result[None]:
 
     def prepare(path: str) -> Sequence[str]:
         if not options.command:
-            session.output.note(f"Serving secrets on {shown(path)}. Press Ctrl-C to stop.")
+            session.output.note(f"Serving secrets on {escape_text(path)}. Press Ctrl-C to stop.")
         return options.command
 
     program = options.command or ["fw", "forward", options.directory]

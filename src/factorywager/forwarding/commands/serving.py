@@ -7,18 +7,18 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 
 from ...cli.options import ScopedOptions, repeated
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.session import Session
 from ...errors import ArgumentValueError, NotFoundError, PlatformError
 from ...model import Ref
 from ...model.ref import HELPERS
 from ...project import current, naming
-from ...project.dotenv.delivery import limit_names
+from ...project.dotenv.delivery import make_name_filter
 from ...project.inventory import Inventory
 from ...transports.launch import NotStartedError
 from ..gathering import add_entry, add_variables, choose_variables, find_login, hold_back, list_stored, select_folders
 from ..responder import Responder
-from ..snapshot import Snapshot
+from ..snapshot import ForwardedSecrets
 
 
 class ForwardingOptions(ScopedOptions):
@@ -54,18 +54,18 @@ def serve_secrets(
     """Read the secrets, serve them while a command runs, and return its exit status.
 
     Args:
-        directory: see `Endpoint`.
+        directory: see `SocketEndpoint`.
         program: the command line that a prompt names.
         prepare: gets the socket's path once it is ready, and returns the command.
     """
     assert sys.platform != "win32"
-    from ...transports.libc import leave_no_dump
-    from ..endpoint import Endpoint
+    from ...transports.libc import disable_core_dumps
+    from ..endpoint import SocketEndpoint
 
-    leave_no_dump()
-    with closing(Endpoint(directory)) as endpoint, closing(Snapshot()) as snapshot:
+    disable_core_dumps()
+    with closing(SocketEndpoint(directory)) as endpoint, closing(ForwardedSecrets()) as snapshot:
         _read_secrets(session, options, program, snapshot)
-        session.stop_asking()
+        session.disable_prompts()
         session.unlocker.keys.clear()
         try:
             return endpoint.serve_during(prepare(endpoint.path), Responder(snapshot, session.operations).answer_request)
@@ -74,7 +74,9 @@ def serve_secrets(
             return error.status
 
 
-def _read_secrets(session: Session, options: ForwardingOptions, program: Sequence[str], snapshot: Snapshot) -> None:
+def _read_secrets(
+    session: Session, options: ForwardingOptions, program: Sequence[str], snapshot: ForwardedSecrets
+) -> None:
     operations = session.operations
     entries = [_find_entry(session, name) for name in options.secret]
     session.allow_protected(entries, program=program)
@@ -96,7 +98,7 @@ def _read_secrets(session: Session, options: ForwardingOptions, program: Sequenc
 
 
 def _read_project(
-    session: Session, options: ForwardingOptions, inventory: Inventory, snapshot: Snapshot
+    session: Session, options: ForwardingOptions, inventory: Inventory, snapshot: ForwardedSecrets
 ) -> tuple[list[str], list[str]]:
     """Add the selected profile's values. Returns the variables that are forwarded, and those that are held back."""
     first, only, besides, warn = inventory.resolvers[0], options.only, options.besides, session.output.warning
@@ -107,7 +109,7 @@ def _read_project(
         if place.kind == "manifest":
             warn(f"cannot forward the secrets of {place.description}: {place.error}")
     names = choose_variables(first, options.scope, only, besides, warn)
-    admits = limit_names(first.manifest, names, only, besides, is_scoped=options.scope is not None)
+    admits = make_name_filter(first.manifest, names, only, besides, is_scoped=options.scope is not None)
     selected = select_folders(inventory, names, admits, warn)
     session.allow_protected(ref for resolver, own in selected.items() for ref in resolver.list_entries(own))
     forwarded = []
@@ -117,8 +119,8 @@ def _read_project(
 
 
 def _join_names(names: Sequence[str]) -> str:
-    return shown(", ".join(dict.fromkeys(names)))
+    return escape_text(", ".join(dict.fromkeys(names)))
 
 
 def _find_entry(session: Session, name: str) -> Ref:
-    return session.run(find_login(session.operations, name)) or naming.to_read(session, name)
+    return session.run(find_login(session.operations, name)) or naming.resolve_for_reading(session, name)

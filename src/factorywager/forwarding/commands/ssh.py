@@ -18,8 +18,8 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...model.settings import PROFILE, REASON
-from ...transports.processes import find
-from ..ssh_line import build_argv, read_config, split_line
+from ...transports.processes import find_program
+from ..ssh_line import build_argv, read_config, split_ssh_arguments
 from .serving import ForwardingOptions, check_usable, serve_secrets
 
 _SSH_FAILED = 255
@@ -30,16 +30,18 @@ class Options(ForwardingOptions):
 
     @classmethod
     def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
-        line = split_line(words, [flag for field in cls.FIELDS if field.metavar is not None for flag in field.flags])
+        line = split_ssh_arguments(
+            words, [flag for field in cls.FIELDS if field.metavar is not None for flag in field.flags]
+        )
         return line.own if line.host is None else [*line.own, "--", line.host, *line.options, "--", *line.command]
 
 
 def run(session: Session, options: Options) -> Result[None]:
     check_usable(session, options)
-    line = split_line(options.words)
+    line = split_ssh_arguments(options.words)
     if not line.host:
         raise ArgumentValueError("the host is empty (is a shell variable unset?)")
-    ssh = find("ssh", os.environ)
+    ssh = find_program("ssh", os.environ)
     config = read_config(ssh, line, session.start_deadline())
     if config is None:
         return Result(status=_SSH_FAILED)

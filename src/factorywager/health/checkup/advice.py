@@ -22,17 +22,17 @@ from ...model.ref import Ref
 from ...model.shell import chain_commands, quote_argument
 from ...project.location import USUAL_DOTENV
 from ...transports.files.modes import ignores_modes
-from .findings import Exposure, Fix, shorten_path
-from .rehearsals import Prospect, Rehearsals, spell_path
+from .findings import Exposure, ExposureFix, shorten_path
+from .rehearsals import FixPlanner, FixPreview, slugify_path
 
-_SECONDS: Final = 5.0  # for the rehearsals of imports; later projects get their command without one
+_DRY_RUN_TIMEOUT: Final = 5.0  # for the rehearsals of imports; later projects get their command without one
 _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})
 
 _RETRY: Final = "Run `fw checkup` again after you have changed that."
 _RUN_NPM: Final = "Then use `fw run npm …` whenever npm needs the token."
 _RUN_SHELL: Final = "Then open a new shell, and start programs that need these variables with `fw run -- COMMAND`."
-MANUAL: Final = "No automatic fix: "
-_IN_GENERAL: Final = (
+MANUAL_PREFIX: Final = "No automatic fix: "
+_GENERIC_STEPS: Final = (
     "If you no longer need the secret, delete it or log out. If its program can read it from a variable NAME, run "
     "`fw set --service my.logins NAME`, delete it from the file, and use "
     f"`{chain_commands('fw run -- COMMAND', variables={'NAME': 'fw://my.logins/NAME'})}`."
@@ -69,7 +69,9 @@ _BY_TOOL: Final = {
 }
 
 
-def list_fixes(exposures: Sequence[Exposure], store_option: str = "", protected: Collection[Ref] = ()) -> list[Fix]:
+def list_fixes(
+    exposures: Sequence[Exposure], store_option: str = "", protected: Collection[Ref] = ()
+) -> list[ExposureFix]:
     """The fixes for these rows, in their order.
 
     Args:
@@ -77,7 +79,7 @@ def list_fixes(exposures: Sequence[Exposure], store_option: str = "", protected:
         protected: the store's protected secrets.
     """
     stored = [name for each in exposures if each.kind == "store" for name in each.names]
-    adviser = _Adviser(store_option, Rehearsals(stored, protected))
+    adviser = _Adviser(store_option, FixPlanner(stored, protected))
     with warnings.catch_warnings(action="ignore"):  # those of rehearsals
         # A tool's own file has the first claim to an entry.
         fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
@@ -88,16 +90,16 @@ def list_fixes(exposures: Sequence[Exposure], store_option: str = "", protected:
 
 
 class _Adviser:
-    def __init__(self, store_option: str, rehearsals: Rehearsals) -> None:
+    def __init__(self, store_option: str, rehearsals: FixPlanner) -> None:
         self._store = store_option
-        self._deadline = Deadline(_SECONDS)
+        self._deadline = Deadline(_DRY_RUN_TIMEOUT)
         self._rehearsals = rehearsals
 
-    def choose_fix(self, exposure: Exposure) -> Fix:
+    def choose_fix(self, exposure: Exposure) -> ExposureFix:
         if exposure.kind == "ssh-key":
             return _fix_key(exposure.files[0])
         if exposure.kind == "store":
-            return Fix(
+            return ExposureFix(
                 None, (f"Run `fw protect fw://SERVICE/NAME{self._store}` for those that would do the most harm.",)
             )
         if (steps := _find_steps(exposure)) is not None:
@@ -110,18 +112,18 @@ class _Adviser:
         is_project = exposure.kind == "dotenv" and not is_home(os.path.realpath(exposure.project or ""))
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
-    def _format_options(self, prospect: Prospect) -> str:
+    def _format_options(self, prospect: FixPreview) -> str:
         return "".join(f" {_quote_word(word)}" for word in prospect.options) + self._store
 
-    def _fix_mcp_file(self, path: str) -> Fix:
-        prospect = _run_rehearsal(self._rehearsals.plan_mcp_import(path, Deadline(_SECONDS)))
+    def _fix_mcp_file(self, path: str) -> ExposureFix:
+        prospect = _run_dry_run(self._rehearsals.plan_mcp_import(path, Deadline(_DRY_RUN_TIMEOUT)))
         command = f"fw import {quote_path(path)}{self._format_options(prospect)}"
-        return _settle_fix(Fix(command, ("Then restart your agent.",)), prospect, _RETRY)
+        return _choose_command_or_steps(ExposureFix(command, ("Then restart your agent.",)), prospect, _RETRY)
 
-    def _fix_project(self, exposure: Exposure) -> Fix:
+    def _fix_project(self, exposure: Exposure) -> ExposureFix:
         folder = exposure.project or os.path.dirname(exposure.files[0])
         rehearsal = self._rehearsals.plan_import(exposure, folder, self._deadline)
-        prospect = Prospect(True) if self._deadline.passed else _run_rehearsal(rehearsal)
+        prospect = FixPreview(True) if self._deadline.passed else _run_dry_run(rehearsal)
         if prospect.clashing:
             return self._split_project(exposure, folder, prospect.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
@@ -136,9 +138,9 @@ class _Adviser:
                 "Otherwise, delete those lines and run `fw checkup` again.",
                 *prospect.notes,
             )
-        return _settle_fix(Fix(in_folder(command)), prospect, _RETRY)
+        return _choose_command_or_steps(ExposureFix(in_folder(command)), prospect, _RETRY)
 
-    def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> Fix:
+    def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> ExposureFix:
         """Import each clashing file from its own folder, and then the others."""
         fixes = []
         for file in clashing:
@@ -150,36 +152,36 @@ class _Adviser:
         if rest := tuple(file for file in exposure.files if file not in clashing):
             fixes.append(self._fix_project(exposure._replace(files=rest)))
         commands = dict.fromkeys(fix.command for fix in fixes if fix.command)
-        return Fix(chain_commands(*commands) or None, tuple(step for fix in fixes for step in fix.steps))
+        return ExposureFix(chain_commands(*commands) or None, tuple(step for fix in fixes for step in fix.steps))
 
-    def _fix_profile(self, exposure: Exposure) -> Fix:
+    def _fix_profile(self, exposure: Exposure) -> ExposureFix:
         """Each file gets its own service, since two profiles may give one variable different values."""
         form = "dotenv" if exposure.kind == "dotenv" else "fish" if exposure.tool == "fish" else "shell"
         if exposure.tool == "powershell" or exposure.files[0].endswith("fish_variables"):
-            return _make_manual(_IN_GENERAL)
-        prospect = _run_rehearsal(self._rehearsals.plan_migration(exposure, form, Deadline(_SECONDS)))
+            return _make_manual(_GENERIC_STEPS)
+        prospect = _run_dry_run(self._rehearsals.plan_migration(exposure, form, Deadline(_DRY_RUN_TIMEOUT)))
         commands = []
         for path in exposure.files:
             recognized = registry.recognize(path)
             options = "" if recognized is not None and recognized.name == form else f" --format {form}"
-            options += f" --service shell.{spell_path(path)}{self._format_options(prospect)}"
+            options += f" --service shell.{slugify_path(path)}{self._format_options(prospect)}"
             commands.append(f"fw migrate {quote_path(path)} --replace --secrets{options}")
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
-        return _settle_fix(Fix(chain_commands(*commands), (step,)), prospect, _IN_GENERAL)
+        return _choose_command_or_steps(ExposureFix(chain_commands(*commands), (step,)), prospect, _GENERIC_STEPS)
 
-    def _fix_login(self, exposure: Exposure) -> Fix:
+    def _fix_login(self, exposure: Exposure) -> ExposureFix:
         tool, path = exposure.tool or "", exposure.files[0]
-        by_hand = _BY_TOOL.get(tool, _IN_GENERAL)
+        by_hand = _BY_TOOL.get(tool, _GENERIC_STEPS)
         command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
         if tool == "npm" and not exposure.is_in_use and path.endswith(".npmrc") and sys.platform != "win32":
             command = chain_commands(command, variables={"NPM_CONFIG_USERCONFIG": quote_path(path)})
             environment["NPM_CONFIG_USERCONFIG"] = path
         elif tool not in _INTEGRATED or not exposure.is_in_use:
             return _make_manual(by_hand)._replace(variable=_VARIABLES.get(tool))
-        prospect = _run_rehearsal(self._rehearsals.plan_integration(exposure, environment, Deadline(_SECONDS)))
-        return _settle_fix(Fix(command, (_RUN_NPM,) if tool == "npm" else ()), prospect, by_hand)
+        prospect = _run_dry_run(self._rehearsals.plan_integration(exposure, environment, Deadline(_DRY_RUN_TIMEOUT)))
+        return _choose_command_or_steps(ExposureFix(command, (_RUN_NPM,) if tool == "npm" else ()), prospect, by_hand)
 
 
 def _find_steps(exposure: Exposure) -> str | None:
@@ -195,29 +197,29 @@ def _find_steps(exposure: Exposure) -> str | None:
     return exposure.obstacle
 
 
-def _run_rehearsal(rehearsal: Flow[Prospect]) -> Prospect:
+def _run_dry_run(rehearsal: Flow[FixPreview]) -> FixPreview:
     try:
         return blocking.run(rehearsal)
     except DeadlineError:
-        return Prospect(True)
+        return FixPreview(True)
     except FactoryWagerError as error:
-        return Prospect(
+        return FixPreview(
             False, (f"{error.message}; {error.hint}." if error.hint else f"{error.message}.",), has_steps=True
         )
 
 
-def _settle_fix(fix: Fix, prospect: Prospect, by_hand: str) -> Fix:
+def _choose_command_or_steps(fix: ExposureFix, prospect: FixPreview, by_hand: str) -> ExposureFix:
     """The fix if its command would work, or else the reason and the manual steps."""
     if prospect.moves:
-        return Fix(fix.command, (*fix.steps, *prospect.notes))
+        return ExposureFix(fix.command, (*fix.steps, *prospect.notes))
     return _make_manual(*prospect.notes, *([] if prospect.has_steps else [by_hand]))
 
 
-def _make_manual(first: str, *more: str) -> Fix:
-    return Fix(None, (MANUAL + first, *more))
+def _make_manual(first: str, *more: str) -> ExposureFix:
+    return ExposureFix(None, (MANUAL_PREFIX + first, *more))
 
 
-def _fix_key(path: str) -> Fix:
+def _fix_key(path: str) -> ExposureFix:
     file = quote_path(path)
     if path.lower().endswith(".ppk"):
         return _make_manual("Set a passphrase with PuTTYgen.")
@@ -232,7 +234,7 @@ def _fix_key(path: str) -> Fix:
         is_accepted = True
     # ssh-keygen rejects a key that others can read, and cannot rewrite a read-only one.
     command = chain_commands(*([] if is_accepted else [f"chmod 600 {file}"]), f"ssh-keygen -p -f {file}")
-    return Fix(command, ("Then `ssh-add` keeps the key unlocked for your session.",))
+    return ExposureFix(command, ("Then `ssh-add` keeps the key unlocked for your session.",))
 
 
 def quote_path(path: str) -> str:

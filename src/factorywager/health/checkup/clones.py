@@ -1,4 +1,4 @@
-"""`Clone`: tells a repository's committed files from the user's own, and whose repository it is."""
+"""`GitClone`: tells a repository's committed files from the user's own, and whose repository it is."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from typing import Final
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...transports.git import git
-from ...transports.processes import Run
+from ...transports.processes import RunProcess
 
-_SECONDS: Final = 3.0
-_LONGEST: Final = 64 << 20  # bytes of the list of files
-_RECENT: Final = 300  # commits
+_GIT_TIMEOUT: Final = 3.0
+_MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of the list of files
+_RECENT_COMMITS: Final = 300  # commits
 
 
-class Clone:
+class GitClone:
     """A work tree.  If git cannot answer, nothing counts as committed, so nothing is hidden."""
 
     def __init__(self, top: str) -> None:
@@ -26,11 +26,13 @@ class Clone:
     @cached_property
     def is_foreign(self) -> bool:
         """Whether it has a remote, and none of its recent commits is the user's."""
-        lines = self._ask("config", "--get-regexp", r"^(user\.(name|email)|remote\..*\.url)$").lower().splitlines()
+        lines = self._run_git("config", "--get-regexp", r"^(user\.(name|email)|remote\..*\.url)$").lower().splitlines()
         if not any(line.startswith(b"remote.") for line in lines):
             return False
         user = {line.partition(b" ")[2] for line in lines if line.startswith(b"user.")}
-        return not user or user.isdisjoint(self._ask("log", f"-{_RECENT}", "--format=%an%n%ae").lower().splitlines())
+        return not user or user.isdisjoint(
+            self._run_git("log", f"-{_RECENT_COMMITS}", "--format=%an%n%ae").lower().splitlines()
+        )
 
     def is_committed(self, path: str, raw: bytes) -> bool:
         """Whether the last commit has a file with these contents.  `git status` could run the repository's filters."""
@@ -45,13 +47,15 @@ class Clone:
 
     @cached_property
     def _blobs(self) -> dict[bytes, str]:
-        entries = (entry.partition(b"\t") for entry in self._ask("ls-tree", "-rz", "--full-tree", "HEAD").split(b"\0"))
+        entries = (
+            entry.partition(b"\t") for entry in self._run_git("ls-tree", "-rz", "--full-tree", "HEAD").split(b"\0")
+        )
         return {name: about.rpartition(b" ")[2].decode() for about, _, name in entries}
 
-    def _ask(self, *arguments: str) -> bytes:
+    def _run_git(self, *arguments: str) -> bytes:
         try:
             command = git(*arguments, repository=os.path.join(self._top, ".git"))
-            finished = Run(command, Deadline(_SECONDS), longest=_LONGEST).perform()
+            finished = RunProcess(command, Deadline(_GIT_TIMEOUT), longest=_MAX_OUTPUT_BYTES).perform()
         except FactoryWagerError:
             return b""
         return b"" if finished.status else bytes(finished.output)

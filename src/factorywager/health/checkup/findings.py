@@ -1,4 +1,4 @@
-"""The results of a checkup: `Exposure`, its `Fix`, and `Gap`."""
+"""The results of a checkup: `Exposure`, its `ExposureFix`, and `CheckupGap`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from ...model.home import user_home
 
 # In the order of the table.
-Kind: TypeAlias = Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
+ExposureKind: TypeAlias = Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
 
 
 class Exposure(NamedTuple):
@@ -27,7 +27,7 @@ class Exposure(NamedTuple):
         obstacle: why `fw import` cannot move these MCP tokens, and what to do instead.
     """
 
-    kind: Kind
+    kind: ExposureKind
     what: str
     files: tuple[str, ...] = ()
     names: tuple[str, ...] = ()
@@ -38,7 +38,7 @@ class Exposure(NamedTuple):
     obstacle: str | None = None
 
 
-class Fix(NamedTuple):
+class ExposureFix(NamedTuple):
     """What removes an exposure.
 
     Attributes:
@@ -52,7 +52,7 @@ class Fix(NamedTuple):
     variable: str | None = None
 
 
-class Gap(NamedTuple):
+class CheckupGap(NamedTuple):
     """A file, folder or store that could not be checked, and why."""
 
     where: str

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
 
 
-class Source(NamedTuple):
+class CredentialFile(NamedTuple):
     """A file that may hold credentials.
 
     Attributes:
@@ -99,7 +99,7 @@ _POINTERS: Final = {
 }
 
 
-def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[str, Source]]:
+def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[str, CredentialFile]]:
     """Each known location: a folder or file, and a source whose path is a glob pattern below it, or empty."""
     defaults = {"APPDATA": "AppData/Roaming", "LOCALAPPDATA": "AppData/Local"}
     variables = {**{name: os.path.join(home, path) for name, path in defaults.items()}, **environment}
@@ -118,27 +118,34 @@ def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[
                 value = variables.get(first[1:]) or variables.get(first[1:].upper(), "")
                 bases = value.split(os.pathsep) if first in ("$KUBECONFIG", "$PSModulePath") else [value]
             for base in filter(None, bases):
-                yield os.path.abspath(home + base[1:] if base.startswith("~/") else base), Source(rest, tool, form)
+                yield (
+                    os.path.abspath(home + base[1:] if base.startswith("~/") else base),
+                    CredentialFile(rest, tool, form),
+                )
 
 
-def recognize_file(folder: str, name: str) -> Source | None:
+def recognize_file(folder: str, name: str) -> CredentialFile | None:
     """The source that a file in a project is, judging by its name."""
     if name in _BY_NAME:
         tool, form = _BY_NAME[name]
     elif is_dotenv_name(name):
-        return None if is_example(name) else Source(os.path.join(folder, name), "dotenv", "dotenv", not is_copy(name))
+        return (
+            None
+            if is_example(name)
+            else CredentialFile(os.path.join(folder, name), "dotenv", "dotenv", not is_copy(name))
+        )
     elif name.endswith((".toml", ".json")) and (os.path.basename(folder), name) in _AGENT_FILES:
         tool, form = "mcp", "mcp"
     else:
         return None
-    return Source(os.path.join(folder, name), tool, form, is_in_use=tool in ("mcp", "ssh", "direnv"))
+    return CredentialFile(os.path.join(folder, name), tool, form, is_in_use=tool in ("mcp", "ssh", "direnv"))
 
 
-def list_referenced(source: Source, raw: bytes, home: str) -> Iterator[Source]:
+def list_referenced(source: CredentialFile, raw: bytes, home: str) -> Iterator[CredentialFile]:
     """The files that a file points to: SSH identities, git's credential file, and sourced scripts in the home."""
     if source.tool in _POINTERS:
         start, tool, form = _POINTERS[source.tool]
         for match in re.finditer(start + _PATH, raw.decode(errors="replace")):
             path = os.path.normpath((home if match["home"] else "") + match["path"])
             if tool in ("ssh", "git") or path.startswith(home + os.sep):
-                yield Source(path, tool, form, source.is_in_use)
+                yield CredentialFile(path, tool, form, source.is_in_use)

@@ -1,4 +1,4 @@
-"""`Scope`: which folders the general search enters, and which files it gives to the detector."""
+"""`FolderScope`: which folders the general search enters, and which files it gives to the detector."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from ...migration.importing.detection.tree import is_project_file
 from ...project.dotenv.file_names import is_example
-from .clones import Clone
+from .clones import GitClone
 
 # What these rules exclude, for the report.
 NOT_SEARCHED: Final = (
@@ -84,7 +84,7 @@ _TOOLS: Final = {
     "bunfig.toml": "bun",
 }
 
-_LIKELY: Final = re.compile(
+_CREDENTIAL_NAME: Final = re.compile(
     r"(?i)secret|cred|passw|token|auth(?!or)|key(?:s|file|pair)?(?![a-z])"
     r"|login|account|codes|[._-]pass\b|\.(?:pem|tfstate)"
 )
@@ -97,19 +97,19 @@ _CODE: Final = re.compile(
     r"(?i).*\.(?:[cm]?[jt]sx?|pyi?|rb|php|go|rs|java|kts?|scala|swift|dart|cs|c|h|[ch]pp|cc|mm?|exs?|erl|hs|ml|pl|pm|r"
     r"|lua|el|vim|vue|svelte|astro|sql|md|mdx|rst|adoc|tex|csv|tsv)"
 )
-_NEVER: Final = re.compile(
+_IGNORED_FILES: Final = re.compile(
     r"(?i).*\.(?:log(?:\.\w+)?|jsonl|lock|sum|map|min\.js|d\.ts|s?css|less|html?|svg|pot?|snap|pub|crt|png|jpe?g|gif"
     r"|webp|heic|ico|mp[34]|pdf|[ot]tf|woff2?|zip|gz|xz|jar|class|pyc|[oad]|so|dll|exe|wasm|enc|gpg|age)"
     r"|known_hosts.*|authorized_keys|\.zcompdump.*|Local State|(?:Secure )?Preferences|TransportSecurity"
     r"|.*[-.]lock\.\w+|readme.*|changelog.*|test_.*|.*[._-](?:test|spec)\.(?:[cm]?[jt]sx?|py|go|rb)"
 )
-_CROWDED: Final = 200  # files in a folder; more are data
-SMALL: Final = 256 << 10  # bytes
+_MAX_FOLDER_FILES: Final = 200  # files in a folder; more are data
+SMALL_FILE_BYTES: Final = 256 << 10  # bytes
 _LIKELY_SIZE: Final = 2 << 20
-LONGEST: Final = 16 << 20  # a history or ~/.claude.json can have several million
+MAX_FILE_BYTES: Final = 16 << 20  # a history or ~/.claude.json can have several million
 
 
-class Scope(NamedTuple):
+class FolderScope(NamedTuple):
     """What the search knows about a folder.
 
     Attributes:
@@ -128,13 +128,13 @@ class Scope(NamedTuple):
     depth: int = 0
     is_project: bool = False
     is_sample: bool = False
-    clone: Clone | None = None
+    clone: GitClone | None = None
 
-    def inspect_folder(self, folder: str, names: Collection[str]) -> Scope | None:
+    def inspect_folder(self, folder: str, names: Collection[str]) -> FolderScope | None:
         """The scope of a folder that has these entries; ``None`` if it is not searched."""
         if "vault.header" in names and self.place is None:  # the store has its own row; its key must not be deleted
             return None
-        scope = self._replace(clone=Clone(folder)) if ".git" in names else self
+        scope = self._replace(clone=GitClone(folder)) if ".git" in names else self
         if self.place is not None:
             return scope
         if ".git" in names and scope.clone is not None:
@@ -145,7 +145,7 @@ class Scope(NamedTuple):
             return scope._replace(depth=0, is_project=True)
         return None if (self.depth or self.tool) and any(marker in names for marker in _MARKERS) else scope
 
-    def enter_folder(self, name: str) -> Scope | None:
+    def enter_folder(self, name: str) -> FolderScope | None:
         """The scope of a subfolder; ``None`` if it is not searched."""
         inner = self._replace(place=None, depth=self.depth + 1)
         place = f"{self.place}/{'*' if self.place == _PACKAGES else name}".lstrip("/")
@@ -166,15 +166,15 @@ class Scope(NamedTuple):
     def limit_size(self, name: str, neighbors: int) -> int:
         """The size up to which a file of this name is read, among so many others; 0 if it is not read."""
         if self.name_tool(name) == "history":
-            return LONGEST
-        if self.is_sample or _NEVER.fullmatch(name) or is_example(name):
+            return MAX_FILE_BYTES
+        if self.is_sample or _IGNORED_FILES.fullmatch(name) or is_example(name):
             return 0
-        if is_likely(name):
-            return SMALL if is_code(name) else _LIKELY_SIZE
-        if neighbors > _CROWDED and self.depth > (0 if self.tool else 1):
+        if suggests_credentials(name):
+            return SMALL_FILE_BYTES if is_code(name) else _LIKELY_SIZE
+        if neighbors > _MAX_FOLDER_FILES and self.depth > (0 if self.tool else 1):
             return 0
         is_near = self.depth <= (1 if self.is_project or self.tool else 3)  # notes and scripts
-        return SMALL if is_near or _SETTINGS.search(name) or (self.is_project and "." not in name) else 0
+        return SMALL_FILE_BYTES if is_near or _SETTINGS.search(name) or (self.is_project and "." not in name) else 0
 
     def name_tool(self, name: str) -> str | None:
         """The program that a file belongs to, if it is among settings."""
@@ -183,9 +183,9 @@ class Scope(NamedTuple):
         return "history" if _HISTORY.fullmatch(name) else self.tool or _name_tool(name)
 
 
-def is_likely(name: str) -> bool:
+def suggests_credentials(name: str) -> bool:
     """Whether a file's name suggests credentials."""
-    return _LIKELY.search(name) is not None
+    return _CREDENTIAL_NAME.search(name) is not None
 
 
 def is_code(name: str) -> bool:

@@ -21,14 +21,14 @@ from ...errors import NotFoundError
 from ...flow.progress import OnProgress, Progress
 from ...model.home import user_home
 from ...project.dotenv.layout import is_within
-from ...transports.files.descriptor import IN_CLOUD, is_in_cloud, is_link, reason
-from ...transports.files.reading import read_found
-from ...transports.repositories import top_of
-from .clones import Clone
-from .findings import Exposure, Gap, Kind
-from .locations import SETTINGS_VARIABLES, Source, list_locations, list_referenced, recognize_file
+from ...transports.files.descriptor import IN_CLOUD, describe_skip_reason, is_in_cloud, is_link
+from ...transports.files.reading import read_regular_file
+from ...transports.repositories import find_worktree_root
+from .clones import GitClone
+from .findings import CheckupGap, Exposure, ExposureKind
+from .locations import SETTINGS_VARIABLES, CredentialFile, list_locations, list_referenced, recognize_file
 from .reading import describe_names, examine_file
-from .scope import LONGEST, SMALL, Scope
+from .scope import MAX_FILE_BYTES, SMALL_FILE_BYTES, FolderScope
 
 _STALL_SECONDS: Final = 5.0
 _DIALOG_SECONDS: Final = 120.0  # for all of macOS's privacy dialogs together
@@ -41,19 +41,19 @@ _FIRST, _LATE, _LAST = range(3)
 
 class _Task(NamedTuple):
     path: str
-    run: Callable[[], Iterator[_Task | Exposure | Gap]]
+    run: Callable[[], Iterator[_Task | Exposure | CheckupGap]]
     rank: int = _FIRST
 
 
-class _Found(NamedTuple):
+class _ListedFile(NamedTuple):
     """A file in a listing: its folder's scope, its path without links if that is known, and the most bytes to read."""
 
-    scope: Scope = Scope()
+    scope: FolderScope = FolderScope()
     real: str | None = None
-    size: int = LONGEST
+    size: int = MAX_FILE_BYTES
 
 
-class Searched(NamedTuple):
+class CheckupSearchResult(NamedTuple):
     """The result of a search.
 
     Attributes:
@@ -62,7 +62,7 @@ class Searched(NamedTuple):
     """
 
     exposures: list[Exposure]
-    gaps: list[Gap]
+    gaps: list[CheckupGap]
     files: int
     covers_home: bool
 
@@ -74,7 +74,7 @@ def search_files(
     on_progress: OnProgress,
     *,
     may_wait: bool = False,
-) -> Searched:
+) -> CheckupSearchResult:
     """Search absolute paths for at most ``seconds``; with the home directory, also where the tools' variables point.
 
     Args:
@@ -85,20 +85,22 @@ def search_files(
     """
     home = user_home()
     search = _Search(paths, home)
-    search.queues[_FIRST].extend(_Task(path, partial(search.admit, path)) for path in paths)
+    search.queues[_FIRST].extend(_Task(path, partial(search.add_path, path)) for path in paths)
     for base, source in [] if home is None else list_locations(home, environment):
         search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
     for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
         search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
     search.finish(seconds, _DIALOG_SECONDS if may_wait else 0, on_progress)
-    return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home)
+    return CheckupSearchResult(
+        _merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home
+    )
 
 
 class _Search:
     def __init__(self, paths: Sequence[str], home: str | None) -> None:
         self.queues = [deque[_Task]() for _ in (_FIRST, _LATE, _LAST)]
         self.exposures: list[Exposure] = []
-        self.gaps: list[Gap] = []
+        self.gaps: list[CheckupGap] = []
         self.files: set[str] = set()
         self.covers_home = False
         self._paths = paths
@@ -137,17 +139,17 @@ class _Search:
                     self._worker = None
                     left = sum(map(len, self.queues))
                     why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
-                    self.gaps.append(Gap(path, why))
+                    self.gaps.append(CheckupGap(path, why))
                     return
                 elif now - began > _STALL_SECONDS:
                     self._worker = None
                     advice = "; if macOS asks for access, allow it and run `fw checkup` again" if is_dialog else ""
-                    self.gaps.append(Gap(path, f"no response in {now - began:.0f} s{advice}"))
+                    self.gaps.append(CheckupGap(path, f"no response in {now - began:.0f} s{advice}"))
             what = "waiting: answer macOS's dialog if there is one" if is_dialog else "checking folders"
             on_progress(Progress(what, len(self._folders)))
 
     def _work(self) -> None:
-        results: list[_Task | Exposure | Gap] = []
+        results: list[_Task | Exposure | CheckupGap] = []
         while True:
             with self._lock:
                 if self._worker is not threading.current_thread():
@@ -155,7 +157,7 @@ class _Search:
                 for result in results:
                     if isinstance(result, _Task):
                         self.queues[result.rank].append(result)
-                    elif isinstance(result, Gap):
+                    elif isinstance(result, CheckupGap):
                         self.gaps.append(result)
                     else:
                         self.exposures.append(result)
@@ -169,12 +171,12 @@ class _Search:
             except (FileNotFoundError, NotADirectoryError):
                 continue
             except OSError as error:
-                results.append(Gap(task.path, reason(error)))
+                results.append(CheckupGap(task.path, describe_skip_reason(error)))
             except BaseException as error:  # noqa: BLE001 - `finish` raises it
                 self._failure = error
                 return
 
-    def admit(self, path: str) -> Iterator[_Task]:
+    def add_path(self, path: str) -> Iterator[_Task]:
         """Check a path that the user has specified; it is searched after the known locations."""
         try:
             real = os.path.realpath(path, strict=True)
@@ -184,33 +186,33 @@ class _Search:
         self.covers_home |= self._real_home is not None and is_within(self._real_home, real)
         yield _Task(path, partial(self._start, path), rank=_LATE)
 
-    def expand(self, base: str, pattern: Source) -> Iterator[_Task]:
+    def expand(self, base: str, pattern: CredentialFile) -> Iterator[_Task]:
         """Read the files at a known location."""
         for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
             yield from self._select(pattern._replace(path=os.path.normpath(os.path.join(base, name))))
 
-    def _select(self, source: Source, size: int = LONGEST) -> Iterator[_Task]:
+    def _select(self, source: CredentialFile, size: int = MAX_FILE_BYTES) -> Iterator[_Task]:
         if self.covers_home or any(is_within(source.path, path) for path in self._paths):
-            yield _Task(source.path, partial(self._read, source, _Found(size=size)))
+            yield _Task(source.path, partial(self._read, source, _ListedFile(size=size)))
 
     def add_settings(self, path: str) -> Iterator[_Task]:
         """Search where a tool's variable points, after the home directory."""
         if self.covers_home:
-            yield _Task(path, partial(self._start, path, Scope(place=".config", levels=5, depth=1)), rank=_LATE)
+            yield _Task(path, partial(self._start, path, FolderScope(place=".config", levels=5, depth=1)), rank=_LATE)
 
-    def _start(self, path: str, settings: Scope | None = None) -> Iterator[_Task | Gap]:
+    def _start(self, path: str, settings: FolderScope | None = None) -> Iterator[_Task | CheckupGap]:
         status, real = os.stat(path), os.path.realpath(path)
         if stat.S_ISDIR(status.st_mode):
-            top = top_of(real)
-            scope = settings or Scope(is_project=top is not None, clone=Clone(top) if top else None)
+            top = find_worktree_root(real)
+            scope = settings or FolderScope(is_project=top is not None, clone=GitClone(top) if top else None)
             yield from self._list(path, real, status.st_dev, scope)
         elif stat.S_ISREG(status.st_mode):
-            source = recognize_file(*os.path.split(path)) or Source(path, "other", "unknown", is_in_use=False)
+            source = recognize_file(*os.path.split(path)) or CredentialFile(path, "other", "unknown", is_in_use=False)
             yield _Task(path, partial(self._read, source))
         elif settings is None:
-            yield Gap(path, "not a regular file")
+            yield CheckupGap(path, "not a regular file")
 
-    def _list(self, folder: str, real: str, device: int, outer: Scope) -> Iterator[_Task | Gap]:
+    def _list(self, folder: str, real: str, device: int, outer: FolderScope) -> Iterator[_Task | CheckupGap]:
         if real in self._folders:
             return
         if (status := os.stat(folder)).st_dev != device:
@@ -218,11 +220,11 @@ class _Search:
             return
         self._folders.add(real)
         if sys.platform == "darwin" and is_in_cloud(status):  # on Windows, such a folder may have local files
-            yield Gap(folder, IN_CLOUD)
+            yield CheckupGap(folder, IN_CLOUD)
             return
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
-        scope = (Scope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
+        scope = (FolderScope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
         if scope is None:
             return
         for name, entry in entries.items():
@@ -232,40 +234,48 @@ class _Search:
             if not is_linked and entry.is_dir():
                 if name == ".git":
                     config = os.path.join(path, "config")
-                    yield _Task(config, partial(self._read, Source(config, "git-config", "text", is_in_use=False)))
+                    yield _Task(
+                        config, partial(self._read, CredentialFile(config, "git-config", "text", is_in_use=False))
+                    )
                 elif (inner := scope.enter_folder(name)) is not None:
                     yield _Task(path, partial(self._list, path, place, device, inner))
                 continue
             if is_linked and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
                 yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
-            found, rank = _Found(scope, None if is_linked else place), _LATE if is_linked else _FIRST
+            found, rank = _ListedFile(scope, None if is_linked else place), _LATE if is_linked else _FIRST
             if (source := recognize_file(folder, name)) is None:
-                source = Source(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
+                source = CredentialFile(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
                 found = found._replace(size=scope.limit_size(name, len(entries)))
-                rank = _LATE if found.size > SMALL else _LAST
+                rank = _LATE if found.size > SMALL_FILE_BYTES else _LAST
             if found.size:
                 yield _Task(path, partial(self._read, source, found), rank=rank)
 
-    def _follow(self, link: str, parent: str, scope: Scope) -> Iterator[_Task | Gap]:
+    def _follow(self, link: str, parent: str, scope: FolderScope) -> Iterator[_Task | CheckupGap]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
         real = os.path.realpath(link)
         if os.path.isdir(real) and not is_within(parent, real):
             yield from self._list(link, real, os.stat(real).st_dev, scope)
 
-    def _read(self, source: Source, found: _Found | None = None) -> Iterator[_Task | Exposure | Gap]:
-        scope, real, size = found or _Found()
-        is_expected = size == LONGEST  # to have credentials; any other file that cannot be read or parsed is no gap
+    def _read(
+        self, source: CredentialFile, found: _ListedFile | None = None
+    ) -> Iterator[_Task | Exposure | CheckupGap]:
+        scope, real, size = found or _ListedFile()
+        is_expected = (
+            size == MAX_FILE_BYTES
+        )  # to have credentials; any other file that cannot be read or parsed is no gap
         try:
             status = os.stat(source.path)
             real = real or os.path.realpath(source.path)
             # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
             if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
                 return
-            if is_in_cloud(status) or status.st_size > LONGEST:
-                if size > SMALL:  # its name suggests credentials
-                    yield Gap(source.path, IN_CLOUD if is_in_cloud(status) else f"larger than {LONGEST >> 20} MB")
+            if is_in_cloud(status) or status.st_size > MAX_FILE_BYTES:
+                if size > SMALL_FILE_BYTES:  # its name suggests credentials
+                    yield CheckupGap(
+                        source.path, IN_CLOUD if is_in_cloud(status) else f"larger than {MAX_FILE_BYTES >> 20} MB"
+                    )
                 return
-            raw, clone = read_found(real, LONGEST), scope.clone
+            raw, clone = read_regular_file(real, MAX_FILE_BYTES), scope.clone
         except OSError as error:  # only opening shows that Windows has locked a file, such as ntuser.dat.LOG1
             if is_expected or (os.access(source.path, os.R_OK) and not isinstance(error, PermissionError)):
                 raise
@@ -282,15 +292,15 @@ class _Search:
             if other.form not in ("shell", "fish"):
                 yield from self._select(other)
             elif not self._is_installed(other.path):
-                yield from self._select(other, SMALL)
+                yield from self._select(other, SMALL_FILE_BYTES)
 
     def _is_installed(self, script: str) -> bool:
         """Whether a sourced script belongs to someone else's clone, as nvm's does."""
-        top = top_of(os.path.dirname(script))
+        top = find_worktree_root(os.path.dirname(script))
         if top is None or not os.path.isfile(script):
             return False
-        clone = Clone(top)
-        return clone.is_foreign and clone.is_committed(script, read_found(script, LONGEST))
+        clone = GitClone(top)
+        return clone.is_foreign and clone.is_committed(script, read_regular_file(script, MAX_FILE_BYTES))
 
 
 def _is_system_link(link: os.DirEntry[str]) -> bool:
@@ -303,7 +313,7 @@ def _is_system_link(link: os.DirEntry[str]) -> bool:
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
     """Sort the rows, and make one of each project's dotenv files."""
     rows: dict[object, Exposure] = {}
-    for each in sorted(exposures, key=lambda each: (get_args(Kind).index(each.kind), each.files)):
+    for each in sorted(exposures, key=lambda each: (get_args(ExposureKind).index(each.kind), each.files)):
         key = each.project if each.kind == "dotenv" and each.is_in_use else each
         if (first := rows.get(key)) is not None:
             names = (*first.names, *each.names)

@@ -19,19 +19,19 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions, remaining
-from ...cli.output import BOLD, name_program, painted, shown
+from ...cli.output import BOLD, adapt_program_name, colorize, escape_text
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.statuses import FOUND, UNSEARCHED
-from ...cli.terminal.progress import of_a_scan
-from ...cli.terminal.width import columns, width, wrapped
+from ...cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ...cli.terminal.progress import make_scan_progress
+from ...cli.terminal.width import display_width, terminal_width, wrap_lines
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import user_home
 from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.settings import has_display
-from ..checkup.advice import MANUAL, list_fixes
-from ..checkup.findings import Exposure, Fix, Gap, shorten_path
+from ..checkup.advice import MANUAL_PREFIX, list_fixes
+from ..checkup.findings import CheckupGap, Exposure, ExposureFix, shorten_path
 from ..checkup.reading import examine_environment
 from ..checkup.scope import NOT_SEARCHED
 from ..checkup.search import search_files
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ...model import Ref
     from .documents import Checkup
 
-_MOST_GAPS: Final = 10
+_MAX_GAPS: Final = 10
 
 
 class Options(CommonOptions):
@@ -50,7 +50,7 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[Checkup]:
     paths = _resolve_paths(options.paths)
-    with of_a_scan(session.output) as progress:
+    with make_scan_progress(session.output) as progress:
         may_wait = session.interactive and has_display()
         exposures, gaps, files, covers_home = search_files(
             paths, os.environ, options.timeout, progress, may_wait=may_wait
@@ -59,13 +59,13 @@ def run(session: Session, options: Options) -> Result[Checkup]:
     protected: set[Ref] = set()
     if covers_home:
         exposures += examine_environment(os.environ)
-        session.stop_asking()
+        session.disable_prompts()
         try:
             with session.output.showing_warnings(mark=False, fallback=""):
                 unprotected, protected = session.run(examine_store(session.operations))
             exposures += unprotected
         except FactoryWagerError as error:
-            gaps.append(Gap(describe_store(session.store), error.message))
+            gaps.append(CheckupGap(describe_store(session.store), error.message))
         store = describe_store(session.store)
     places = {"environment": "environment", "store": store}
     session.output.progress("checking that each fix would work")
@@ -75,9 +75,9 @@ def run(session: Session, options: Options) -> Result[Checkup]:
         session.output.progress(None)
     rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
     plaintext = sum(each.kind != "store" for each in exposures)
-    notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MOST_GAPS]]
-    if len(gaps) > _MOST_GAPS:
-        notes.append(f"Not checked: {len(gaps) - _MOST_GAPS:,} more (see --json)")
+    notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MAX_GAPS]]
+    if len(gaps) > _MAX_GAPS:
+        notes.append(f"Not checked: {len(gaps) - _MAX_GAPS:,} more (see --json)")
     notes.append(f"Not searched: {', '.join(NOT_SEARCHED)}. For those, run `fw scan --unknown PATH`.")
     return Result(
         lambda: {
@@ -91,8 +91,8 @@ def run(session: Session, options: Options) -> Result[Checkup]:
                     "tool": each.tool,
                     "what": each.what,
                     "names": list(each.names),
-                    "command": fix.command and name_program(fix.command),
-                    "steps": [name_program(step.replace("NAME", fix.variable or "NAME")) for step in fix.steps],
+                    "command": fix.command and adapt_program_name(fix.command),
+                    "steps": [adapt_program_name(step.replace("NAME", fix.variable or "NAME")) for step in fix.steps],
                 }
                 for where, each, fix in rows
             ],
@@ -102,7 +102,7 @@ def run(session: Session, options: Options) -> Result[Checkup]:
         answer=_summarize(plaintext, files, is_complete=not gaps),
         text="\n".join(_format_table(rows)) if rows else None,
         note=notes,
-        status=FOUND if plaintext else UNSEARCHED if gaps else 0,
+        status=EXIT_FOUND if plaintext else EXIT_UNSEARCHED if gaps else 0,
     )
 
 
@@ -120,28 +120,28 @@ def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
     return f"Found no plaintext credentials in the {checked} checked{'' if is_complete else '; some could not be'}."
 
 
-def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, Fix]]) -> Iterator[str]:
+def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -> Iterator[str]:
     """The table, and below it each manual step once.  A cell that does not fit starts a new line, and is not broken."""
-    room, notes = columns(), dict[str, int]()
+    room, notes = terminal_width(), dict[str, int]()
     cells = [(["WHERE"], "WHAT", ["FIX"])]
     for where, each, fix in rows:
-        numbers = [str(notes.setdefault(step.removeprefix(MANUAL), len(notes) + 1)) for step in fix.steps]
-        fixes = [shown(name_program(fix.command))] if fix.command else []
+        numbers = [str(notes.setdefault(step.removeprefix(MANUAL_PREFIX), len(notes) + 1)) for step in fix.steps]
+        fixes = [escape_text(adapt_program_name(fix.command))] if fix.command else []
         if numbers:  # as a comment, so that nobody takes it for a part of the command
             variable = f" (NAME is {fix.variable})" if fix.variable else ""
             fixes.append(f"# {'then ' if fixes else ''}see note {' and '.join(numbers)}{variable}")
-        cells.append(([shown(shorten_path(path)) for path in where], shown(each.what), fixes))
-    first = 2 + max(size for where, _, _ in cells for path in where if (size := width(path)) <= room * 9 // 20)
-    second = first + 2 + max(size for _, what, _ in cells if (size := width(what)) <= room * 3 // 10)
+        cells.append(([escape_text(shorten_path(path)) for path in where], escape_text(each.what), fixes))
+    first = 2 + max(size for where, _, _ in cells for path in where if (size := display_width(path)) <= room * 9 // 20)
+    second = first + 2 + max(size for _, what, _ in cells if (size := display_width(what)) <= room * 3 // 10)
     for number, (where, what, fixes) in enumerate(cells):
         lines = list(where)
         for column, text in ((first, what), *((second, fix) for fix in fixes)):
-            start = next((each for each in (column, first) if each + width(text) <= room), 4)
-            if width(lines[-1]) + 2 > start:
+            start = next((each for each in (column, first) if each + display_width(text) <= room), 4)
+            if display_width(lines[-1]) + 2 > start:
                 lines.append("")
-            lines[-1] += " " * (start - width(lines[-1])) + text
-        yield from (painted(line, BOLD) if number == 0 else line for line in lines)
+            lines[-1] += " " * (start - display_width(lines[-1])) + text
+        yield from (colorize(line, BOLD) if number == 0 else line for line in lines)
     if notes:
         yield ""
     for step, number in notes.items():
-        yield from wrapped(f"{number}. {shown(name_program(step))}", room, len(f"{number}. "))
+        yield from wrap_lines(f"{number}. {escape_text(adapt_program_name(step))}", room, len(f"{number}. "))

@@ -13,13 +13,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, flag
-from ...cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, fitted, in_options, painted, shown
+from ...cli.options import DryRunOptions, flag
+from ...cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, colorize, escape_text, fit_line, rewrite_as_options
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CorruptError, FactoryWagerError
 from ...model.ref import describe_store
-from ...project.naming import list_twins
+from ...project.naming import list_duplicate_spellings
 from ...scan.hook import find_hook_warnings
 from ...stores.abilities import Diagnosis
 from .. import doctor
@@ -42,7 +42,7 @@ _TITLES = {
 _CHECKS = {"ready": "daemon", "surroundings": "environment", "choice": "selected", "copy": "cache"}
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     all: bool = flag("--all", help="also show the checks that passed")
 
 
@@ -50,7 +50,7 @@ def run(session: Session, options: Options) -> Result[Examination]:
     with session.output.showing_warnings(mark=False, fallback=""):  # the report says why the vault is used
         report = session.run(doctor.examine(session.operations, session.settings, session.providers))
     with suppress(FactoryWagerError):  # the report says why a store cannot be listed
-        for used, other, command in list_twins(session) if report.failure is None else ():
+        for used, other, command in list_duplicate_spellings(session) if report.failure is None else ():
             detail = f"{used.service} has both {used.name} and {other.name}; `fw run` uses {used.name}"
             report.sections.setdefault("project", []).append(
                 Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
@@ -60,8 +60,8 @@ def run(session: Session, options: Options) -> Result[Examination]:
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status
-    sections = report.sections if options.all else doctor.concerns(report)
-    lines = [line for title, findings in sections.items() if findings for line in _lines(title, findings)]
+    sections = report.sections if options.all else doctor.select_concerns(report)
+    lines = [line for title, findings in sections.items() if findings for line in _format_section(title, findings)]
     return Result(
         lambda: {
             "store": session.store,
@@ -79,29 +79,31 @@ def run(session: Session, options: Options) -> Result[Examination]:
                 for title, findings in report.sections.items()
             },
         },
-        answer=f"The {describe_store(session.store).removeprefix('the ')} {_state(report)}.",
+        answer=f"The {describe_store(session.store).removeprefix('the ')} {_describe_state(report)}.",
         text="\n".join(lines) if lines else None,
         note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
         status=status,
     )
 
 
-def _state(report: doctor.Examination) -> str:
+def _describe_state(report: doctor.DoctorReport) -> str:
     if report.failure is not None:
         return "is not working"
     return "works, but some stored data is damaged" if report.damaged else "works"
 
 
-def _lines(title: str, findings: Sequence[Diagnosis]) -> list[str]:
-    lines = [painted(_TITLES.get(title, title), BOLD)]
+def _format_section(title: str, findings: Sequence[Diagnosis]) -> list[str]:
+    lines = [colorize(_TITLES.get(title, title), BOLD)]
     if title != "settings":
         findings = [each._replace(what=_CHECKS.get(each.what, each.what)) for each in findings]
     width = max((len(finding.what) for finding in findings), default=0)
     below = width + 13 if width < 28 else 11  # where a narrow terminal shows what does not fit
     for finding in findings:
         begin = f"  {finding.state:<7}  "
-        line = fitted(begin + shown(f"{finding.what:<{width}}  {in_options(finding.detail)}"), below, STDOUT)
-        lines.append(f"  {painted(begin.strip(), _COLOURS[finding.state])}{line.removeprefix(begin.rstrip())}")
+        line = fit_line(
+            begin + escape_text(f"{finding.what:<{width}}  {rewrite_as_options(finding.detail)}"), below, STDOUT
+        )
+        lines.append(f"  {colorize(begin.strip(), _COLOURS[finding.state])}{line.removeprefix(begin.rstrip())}")
         if finding.hint:
-            lines.append(fitted(" " * (width + 13) + shown(in_options(finding.hint)), below, STDOUT))
+            lines.append(fit_line(" " * (width + 13) + escape_text(rewrite_as_options(finding.hint)), below, STDOUT))
     return lines

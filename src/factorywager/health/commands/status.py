@@ -18,25 +18,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...cli.options import ReadingOptions, RehearsedOptions, file_to_write, flag, option, remaining
-from ...cli.output import shown
+from ...cli.options import DryRunOptions, ReadingOptions, flag, option, parse_output_path, remaining
+from ...cli.output import escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import iso, span
-from ...cli.statuses import UNSEARCHED
-from ...overview.current import UNUSED, gathering
-from ...overview.wording import LABELS, answer, notes, unknown
-from ...scan.document import coverage, left_out
+from ...cli.spans import format_iso, parse_duration_option
+from ...cli.statuses import EXIT_UNSEARCHED
+from ...overview.current import DEFAULT_UNUSED_SECONDS, create_overview_builder
+from ...overview.wording import LABELS, format_summary, list_notes, list_unchecked
+from ...scan.document import coverage, describe_gaps
 from ..attention import AttentionReason
 
 if TYPE_CHECKING:
     from ...overview.overview import Overview
     from .documents import StatusReport
 
-_MOST: Final = 8  # rows of one kind, so that all fits on a screen
+_MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
 
 
-class Options(RehearsedOptions, ReadingOptions):
+class Options(DryRunOptions, ReadingOptions):
     paths: tuple[str, ...] = remaining("PATH", "files or directories to scan for plaintext copies")
     all: bool = flag("--all", help="include the secrets of all services")
     verbose: bool = flag("--verbose", help="explain what was not checked, and how to check it")
@@ -44,29 +44,29 @@ class Options(RehearsedOptions, ReadingOptions):
         "--unused",
         "DURATION",
         "report secrets that have not been read for this long (default: 90d)",
-        read=span,
-        default=UNUSED,
+        read=parse_duration_option,
+        default=DEFAULT_UNUSED_SECONDS,
     )
     html: str | None = option(
-        "--html", "FILE", "also write an HTML report, without values, to FILE", read=file_to_write
+        "--html", "FILE", "also write an HTML report, without values, to FILE", read=parse_output_path
     )
 
 
 def run(session: Session, options: Options) -> Result[StatusReport]:
-    found = gathering(session, everywhere=options.all, unused=options.unused, paths=options.paths)
-    overview = session.run(found.all())
-    needy, report = overview.needy, overview.report
+    found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
+    overview = session.run(found.build())
+    needy, report = overview.needing_attention, overview.report
     for warning in overview.warnings:
         session.output.warning(warning)
-    gaps = [] if report is None else left_out(coverage(report))
+    gaps = [] if report is None else describe_gaps(coverage(report))
     scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []
     written = []
     if options.html is not None:
-        from ...overview.page import html, rehearse, write
+        from ...overview.page import check_page_path, render_html, write_page
 
-        page = html(overview, shown)
-        session.run(rehearse(options.html) if options.dry_run else write(options.html, page))
-        written = [f"{options.done('wrote', 'write').capitalize()} {options.html}"]
+        page = render_html(overview, escape_text)
+        session.run(check_page_path(options.html) if options.dry_run else write_page(options.html, page))
+        written = [f"{options.tense('wrote', 'write').capitalize()} {options.html}"]
     elif options.dry_run:
         written = ["Nothing would change: this command is read-only."]
     return Result(
@@ -75,25 +75,25 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
             "entries": len(overview.entries),
             "found": [
                 {"why": each.why.value, "service": each.ref.service, "name": each.ref.name, "detail": each.detail}
-                for each in overview.found
+                for each in overview.findings
             ],
             "missing": list(overview.missing),
             "warnings": list(overview.warnings),
-            "unknown": unknown(overview),
-            "backup": iso(overview.saved),
+            "unknown": list_unchecked(overview),
+            "backup": format_iso(overview.saved),
         },
-        answer=answer(overview),
-        table=Table(("SECRET", "PROBLEM", "DETAILS"), _rows(overview)) if needy else None,
-        note=[*scanned, *notes(overview, verbose=options.verbose), *written],
-        status=UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
+        answer=format_summary(overview),
+        table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if needy else None,
+        note=[*scanned, *list_notes(overview, verbose=options.verbose), *written],
+        status=EXIT_UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
     )
 
 
-def _rows(overview: Overview) -> list[tuple[str, str, str]]:
+def _build_rows(overview: Overview) -> list[tuple[str, str, str]]:
     rows = []
     for why in AttentionReason:
-        these = [each for each in overview.needy if each.why is why]
-        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in these[:_MOST]]
-        if len(these) > _MOST:
-            rows.append((f"and {len(these) - _MOST} more", LABELS[why], "use --json to see all"))
+        these = [each for each in overview.needing_attention if each.why is why]
+        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in these[:_MAX_ROWS]]
+        if len(these) > _MAX_ROWS:
+            rows.append((f"and {len(these) - _MAX_ROWS} more", LABELS[why], "use --json to see all"))
     return rows

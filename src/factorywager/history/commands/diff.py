@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import CommonOptions, argument, optional, version_number
+from ...cli.options import CommonOptions, argument, optional, parse_version_number
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import NotFoundError
 from ...ledger import keys
-from ...ledger.fingerprints import SHOWN, Fingerprints
+from ...ledger.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...model import Ref, Secret
-from ...project.naming import to_read
+from ...project.naming import resolve_for_reading
 from ...stores.abilities import no_version
 from ..comparing import compare
 
@@ -26,16 +26,16 @@ if TYPE_CHECKING:
 class Options(CommonOptions):
     name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "version number from `fw history` (default: the previous version)", read=version_number
+        "VERSION", "version number from `fw history` (default: the previous version)", read=parse_version_number
     )
     other: int | None = optional(
-        "OTHER", "version to compare it with (default: the current version)", read=version_number
+        "OTHER", "version to compare it with (default: the current version)", read=parse_version_number
     )
 
 
 def run(session: Session, options: Options) -> Result[Compared]:
-    ref = to_read(session, options.name)
-    one, other = _numbers(session, ref, options)
+    ref = resolve_for_reading(session, options.name)
+    one, other = _choose_versions(session, ref, options)
     session.allow_protected([ref])
     operations = session.operations
     before, after = _value(session, ref, one), _value(session, ref, other)
@@ -43,7 +43,10 @@ def run(session: Session, options: Options) -> Result[Compared]:
     prints = key or Fingerprints()
     parts = compare(before, after, prints)
     prints.wipe()
-    rows = [(part.name, part.outcome, (part.one or "-")[:SHOWN], (part.other or "-")[:SHOWN]) for part in parts]
+    rows = [
+        (part.name, part.outcome, (part.one or "-")[:SHOWN_DIGITS], (part.other or "-")[:SHOWN_DIGITS])
+        for part in parts
+    ]
     return Result(
         lambda: {
             "service": ref.service,
@@ -55,7 +58,7 @@ def run(session: Session, options: Options) -> Result[Compared]:
                 {
                     "part": part.name,
                     "outcome": part.outcome,
-                    "fingerprints": [each and each[:SHOWN] for each in (part.one, part.other)],
+                    "fingerprints": [each and each[:SHOWN_DIGITS] for each in (part.one, part.other)],
                 }
                 for part in parts
             ],
@@ -72,7 +75,7 @@ def _value(session: Session, ref: Ref, number: int) -> Secret:
     return value
 
 
-def _numbers(session: Session, ref: Ref, options: Options) -> tuple[int, int]:
+def _choose_versions(session: Session, ref: Ref, options: Options) -> tuple[int, int]:
     """The two versions to compare.
 
     Raises:
@@ -81,23 +84,23 @@ def _numbers(session: Session, ref: Ref, options: Options) -> tuple[int, int]:
     if options.version is not None and options.other is not None:
         return options.version, options.other
     if options.version is not None:
-        return options.version, _every(session, ref)[-1]
-    return latest_two(session, ref)
+        return options.version, _list_version_numbers(session, ref)[-1]
+    return find_latest_two_versions(session, ref)
 
 
-def latest_two(session: Session, ref: Ref) -> tuple[int, int]:
+def find_latest_two_versions(session: Session, ref: Ref) -> tuple[int, int]:
     """The previous version and the current one.
 
     Raises:
         NotFoundError: there is no such entry, or it has one version only.
     """
-    numbers = _every(session, ref)
+    numbers = _list_version_numbers(session, ref)
     if len(numbers) == 1:
         raise session.operations.error(NotFoundError, "no previous version exists", ref)
     return numbers[-2], numbers[-1]
 
 
-def _every(session: Session, ref: Ref) -> list[int]:
+def _list_version_numbers(session: Session, ref: Ref) -> list[int]:
     numbers = [version.number for version in session.run(session.operations.versions(ref))]
     if not numbers:
         raise session.operations.missing(ref)

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from ...cli.options import CommonOptions, argument
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import iso, local
-from ...project.naming import to_read
+from ...cli.spans import format_iso, format_local
+from ...project.naming import resolve_for_reading
 
 if TYPE_CHECKING:
     from .documents import Version
@@ -23,17 +23,17 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[list[Version]]:
-    ref = to_read(session, options.name)
+    ref = resolve_for_reading(session, options.name)
     versions = session.run(session.operations.versions(ref))
     if not versions:
         raise session.operations.missing(ref)
     rows = [
-        (str(version.number), local(version.written, seconds=True), "*" if version.current else "")
+        (str(version.number), format_local(version.written, seconds=True), "*" if version.current else "")
         for version in versions
     ]
     return Result(
         lambda: [
-            {"version": version.number, "written": iso(version.written), "current": version.current}
+            {"version": version.number, "written": format_iso(version.written), "current": version.current}
             for version in versions
         ],
         table=Table(("VERSION", "MODIFIED", "CURRENT"), rows),

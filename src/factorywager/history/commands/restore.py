@@ -8,28 +8,28 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument, optional, version_number
+from ...cli.options import DryRunOptions, argument, optional, parse_version_number
 from ...cli.results import Result
 from ...cli.session import Session
 from ...entries.labels import label_secret
 from ...project.leftovers import warn_if_unused
-from ...project.naming import to_change
-from .diff import latest_two
+from ...project.naming import resolve_for_changing
+from .diff import find_latest_two_versions
 
 if TYPE_CHECKING:
     from .documents import Restored
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "version number from `fw history` (default: the previous version)", read=version_number
+        "VERSION", "version number from `fw history` (default: the previous version)", read=parse_version_number
     )
 
 
 def run(session: Session, options: Options) -> Result[Restored]:
-    ref = to_change(session, options.name)
-    number = latest_two(session, ref)[0] if options.version is None else options.version
+    ref = resolve_for_changing(session, options.name)
+    number = find_latest_two_versions(session, ref)[0] if options.version is None else options.version
     session.run(session.operations.restore(ref, number))
     warn_if_unused(session, ref)
     return Result(
@@ -40,5 +40,5 @@ def run(session: Session, options: Options) -> Result[Restored]:
             "restored": None if options.dry_run else number,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('restored', 'restore')} version {number} of {label_secret(session, ref)}",
+        note=f"{options.tense('restored', 'restore')} version {number} of {label_secret(session, ref)}",
     )

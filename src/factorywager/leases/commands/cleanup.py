@@ -7,21 +7,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions
+from ...cli.options import DryRunOptions
 from ...cli.results import Result
 from ...cli.session import Session
-from .parts import register, revoked
+from .parts import open_lease_ledger, report_revocations
 
 if TYPE_CHECKING:
     from .documents import LeasesRevoked
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 
 def run(session: Session, options: Options) -> Result[LeasesRevoked]:
-    with register(session) as leases:
+    with open_lease_ledger(session) as leases:
         if options.dry_run:
-            return revoked([(journal, None) for journal in session.run(leases.left())], dry_run=True)
-        return revoked(session.run(leases.clean(session.operations.terms())), dry_run=False)
+            return report_revocations(
+                [(journal, None) for journal in session.run(leases.list_orphaned())], dry_run=True
+            )
+        return report_revocations(session.run(leases.revoke_orphaned(session.operations.terms())), dry_run=False)

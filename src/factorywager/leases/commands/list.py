@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from ...cli.options import CommonOptions
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import iso_of
-from ..register import number
-from .parts import register
+from ...cli.spans import format_iso_seconds
+from ..register import get_lease_id
+from .parts import open_lease_ledger
 
 if TYPE_CHECKING:
     from .documents import LeaseShown
@@ -23,17 +23,17 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
-    with register(session) as leases:
+    with open_lease_ledger(session) as leases:
         found: list[LeaseShown] = [
             {
-                "lease": number(journal),
+                "lease": get_lease_id(journal),
                 "source": journal.items[0].source,
                 "project": journal.items[0].project,
                 "place": journal.items[0].place,
-                "begun": iso_of(journal.begun),
-                "left": session.run(leases.is_left(journal)),
+                "begun": format_iso_seconds(journal.begun),
+                "left": session.run(leases.is_orphaned(journal)),
             }
-            for journal in session.run(leases.open())
+            for journal in session.run(leases.list_open())
         ]
     rows = [
         (

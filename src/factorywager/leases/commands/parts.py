@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...cli.results import Result
 from ...errors import StoreError
-from ..register import Open, Register, number
+from ..register import LeaseJournal, LeaseLedger, get_lease_id
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -17,23 +17,25 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def register(session: Session) -> Iterator[Register]:
+def open_lease_ledger(session: Session) -> Iterator[LeaseLedger]:
     """The leases that were obtained while this store was in use."""
-    made = Register(session.operations, os.environ)
+    made = LeaseLedger(session.operations, os.environ)
     try:
         yield made
     finally:
         made.close()
 
 
-def revoked(found: Sequence[tuple[Open, StoreError | None]], *, dry_run: bool) -> Result[LeasesRevoked]:
+def report_revocations(
+    found: Sequence[tuple[LeaseJournal, StoreError | None]], *, dry_run: bool
+) -> Result[LeasesRevoked]:
     """The result of revoking these leases; the command ends with the first failure, once all are reported."""
     done = [journal for journal, failure in found if failure is None]
-    failures = {number(journal): failure for journal, failure in found if failure is not None}
-    names = ", ".join(f"{each.items[0].source} ({number(each)})" for each in done)
+    failures = {get_lease_id(journal): failure for journal, failure in found if failure is not None}
+    names = ", ".join(f"{each.items[0].source} ({get_lease_id(each)})" for each in done)
     what = "would revoke" if dry_run else "revoked"
     return Result(
-        lambda: {"revoked": list(map(number, done)), "failed": list(failures), "dry_run": dry_run},
+        lambda: {"revoked": list(map(get_lease_id, done)), "failed": list(failures), "dry_run": dry_run},
         note=f"{what} {names}" if done else () if failures else "no leases to revoke",
         failure=next(iter(failures.values()), None),
     )

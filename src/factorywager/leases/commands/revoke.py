@@ -8,18 +8,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, flag, remaining
+from ...cli.options import DryRunOptions, flag, remaining
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, NotFoundError, StoreError
-from ..register import Open, named
-from .parts import register, revoked
+from ..register import LeaseJournal, find_leases
+from .parts import open_lease_ledger, report_revocations
 
 if TYPE_CHECKING:
     from .documents import LeasesRevoked
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     forget: bool = flag("--forget", help="remove the leases from the list even if they cannot be revoked")
     leases: tuple[str, ...] = remaining("LEASE", "lease ID, or the name of its source in factorywager.toml")
 
@@ -27,15 +27,15 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[LeasesRevoked]:
     if not options.leases:
         raise ArgumentValueError("specify the lease to revoke", hint="run `fw lease list` to see the active leases")
-    with register(session) as leases:
-        every = session.run(leases.open())
-        chosen: dict[str, Open] = {}
+    with open_lease_ledger(session) as leases:
+        every = session.run(leases.list_open())
+        chosen: dict[str, LeaseJournal] = {}
         for name in options.leases:
-            found = named(every, name)
+            found = find_leases(every, name)
             if not found:
                 raise NotFoundError(f"lease {name!r} not found", hint="run `fw lease list` to see the active leases")
             chosen.update({each.identity: each for each in found})
-        ended: list[tuple[Open, StoreError | None]] = []
+        ended: list[tuple[LeaseJournal, StoreError | None]] = []
         for journal in chosen.values():
             failure = None
             if not options.dry_run:
@@ -44,6 +44,6 @@ def run(session: Session, options: Options) -> Result[LeasesRevoked]:
                 except StoreError as error:
                     failure = error
                     if options.forget:
-                        session.run(leases.strike(journal))
+                        session.run(leases.forget(journal))
             ended.append((journal, failure))
-    return revoked(ended, dry_run=options.dry_run)
+    return report_revocations(ended, dry_run=options.dry_run)

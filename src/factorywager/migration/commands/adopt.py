@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.options import RehearsedOptions, flag, remaining, repeated
+from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.terminal import progress as line
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
 _NAMELESS: Final = "the entry has no user name"
 _SET: Final = "fw set --service SERVICE NAME"
-_HEADS: Final = ("SERVICE", "NAME", "WRITER", "OUTCOME", "REMOVED")
+_COLUMNS: Final = ("SERVICE", "NAME", "WRITER", "OUTCOME", "REMOVED")
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (("all", "names"), ("all", "service"))
 
     names: tuple[str, ...] = remaining("NAME", "entries to adopt (default: all entries of the service)")
@@ -40,20 +40,22 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[Adoptions]:
     operations = session.operations
     service = None if options.all else session.settings.service
-    chosen = session.run(adopt.choose(operations, service, options.names, options.writers))
+    chosen = session.run(adopt.choose_entries(operations, service, options.names, options.writers))
     session.allow_protected(entry.ref for entry in chosen if entry.name)  # to compare; adopting never overwrites
-    with line.of_steps(session.output) as progress:
-        adoptions = session.run(adopt.plan(operations, chosen, progress=progress))
+    with line.make_step_progress(session.output) as progress:
+        adoptions = session.run(adopt.plan_adoptions(operations, chosen, progress=progress))
     done: dict[str, bool] = {}
     failure: BaseException | None = None
     try:
-        with line.of_steps(session.output) as progress:
-            session.run(adopt.apply(operations, adoptions, done, remove=options.remove, progress=progress))
+        with line.make_step_progress(session.output) as progress:
+            session.run(adopt.apply_adoptions(operations, adoptions, done, remove=options.remove, progress=progress))
     except BaseException as error:  # noqa: BLE001 - Ctrl-C too: the report must say what was written
         failure = error
     if options.dry_run:  # it refuses what the real run would refuse, and has done nothing
         done.clear()
-    entries = [_document(adoption, done, dry_run=options.dry_run) for adoption in adoptions if adoption.entry.name]
+    entries = [
+        _describe_adoption(adoption, done, dry_run=options.dry_run) for adoption in adoptions if adoption.entry.name
+    ]
     notes = ["The original entries were kept. To delete them, run again with --remove."]
     if not done or options.remove or failure is not None:
         notes.clear()
@@ -69,13 +71,13 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
         lambda: cast(
             "Adoptions", {"store": session.store, "dry_run": options.dry_run, "entries": entries, "left": left}
         ),
-        table=Table(_HEADS, [_row(entry) for entry in entries]) if entries else None,
+        table=Table(_COLUMNS, [_format_row(entry) for entry in entries]) if entries else None,
         note=notes,
         failure=failure,
     )
 
 
-def _document(adoption: Adoption, done: Mapping[str, bool], *, dry_run: bool) -> Adopted:
+def _describe_adoption(adoption: Adoption, done: Mapping[str, bool], *, dry_run: bool) -> Adopted:
     outcome: str = adoption.state
     if adoption.state == "new" and not dry_run:
         outcome = "adopted" if adoption.entry.handle in done else "not-written"
@@ -91,5 +93,5 @@ def _document(adoption: Adoption, done: Mapping[str, bool], *, dry_run: bool) ->
     )
 
 
-def _row(entry: Adopted) -> Sequence[str]:
+def _format_row(entry: Adopted) -> Sequence[str]:
     return (entry["service"], entry["name"], entry["writer"], entry["outcome"], "yes" if entry["removed"] else "-")

@@ -1,4 +1,4 @@
-"""`choose`: select the values that `migrate` takes, by its options, or by asking the user at a terminal."""
+"""`choose_values`: select the values that `migrate` takes, by its options, or by asking the user at a terminal."""
 
 from __future__ import annotations
 
@@ -12,12 +12,19 @@ from ...model.reference import is_reference
 from ...project import current
 from ...project.other_names import select_own_spellings
 from ...project.value_files import ValueFile
-from ..selection import ChosenValue, Proposal, Selection, propose, select, settled
+from ..selection import (
+    ChosenValue,
+    MigrationSelection,
+    SkippedValue,
+    list_skipped_values,
+    reuse_earlier_entries,
+    select_values,
+)
 from .labels import describe_kind
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from .destination import Destination
+    from .destination import MigrationDestination
     from .migrate import Options
 
 
@@ -35,16 +42,20 @@ class MigrateChoice(NamedTuple):
 
     chosen: Sequence[ChosenValue]
     service: str
-    left: Sequence[Proposal]
+    left: Sequence[SkippedValue]
     named: frozenset[str]
     references: Sequence[str]
     limited: bool
     answered: bool
-    selection: Selection = Selection()
+    selection: MigrationSelection = MigrationSelection()
 
 
-def choose(
-    session: Session, options: Options, read: Sequence[ValueFile], destination: Destination, before: Callable[[], None]
+def choose_values(
+    session: Session,
+    options: Options,
+    sources: Sequence[ValueFile],
+    destination: MigrationDestination,
+    before: Callable[[], None],
 ) -> MigrateChoice:
     """Choose the values that go.
 
@@ -53,37 +64,39 @@ def choose(
         before: called before the user is asked, to print warnings that matter for the answer.
 
     Raises:
-        NotFoundError, ArgumentValueError, ConflictError: see `selection.select`.
+        NotFoundError, ArgumentValueError, ConflictError: see `selection.select_values`.
         CanceledError: the user did not answer.
     """
-    selection = Selection(
+    selection = MigrationSelection(
         options.all,
         options.secrets or not options.from_env,  # an environment belongs to other programs too
         dict(options.map),
         tuple(dict.fromkeys(options.only)) or None,
         options.without,
-        _declared(session, destination),
+        _find_declared_entries(session, destination),
         references=options.declare,
     )
-    chosen = select(read, selection, destination.service)
+    chosen = select_values(sources, selection, destination.service)
     decided = options.all or options.secrets or options.map or options.only or options.from_env
     if not decided and not options.dry_run and not options.json and session.at_terminal:
-        offered = [one for one in propose(read, []) if not one.fixed and one.found.key not in options.without]
+        offered = [
+            one for one in list_skipped_values(sources, []) if not one.fixed and one.found.key not in options.without
+        ]
         marked = {one.found.key for one in chosen if one.found.value and not is_reference(one.found.value)}
         if offered and marked:
             before()
             taken = _ask(session, offered, marked) | {one.found.key for one in chosen} - marked
             selection = selection._replace(only=tuple(taken))
-            return apply_selection(session, options, read, destination, selection, answered=True)
-    return apply_selection(session, options, read, destination, selection, answered=False, chosen=chosen)
+            return apply_selection(session, options, sources, destination, selection, answered=True)
+    return apply_selection(session, options, sources, destination, selection, answered=False, chosen=chosen)
 
 
 def apply_selection(
     session: Session,
     options: Options,
-    read: Sequence[ValueFile],
-    destination: Destination,
-    selection: Selection,
+    sources: Sequence[ValueFile],
+    destination: MigrationDestination,
+    selection: MigrationSelection,
     *,
     answered: bool,
     chosen: Sequence[ChosenValue] | None = None,
@@ -91,11 +104,13 @@ def apply_selection(
     """Name the selected values' entries in a destination, without asking.
 
     Args:
-        chosen: the result of `select`, if the caller has it.
+        chosen: the result of `select_values`, if the caller has it.
     """
     service = destination.service
-    chosen = select(read, selection, service) if chosen is None else chosen
-    chosen = session.run(settled(session.operations, service, chosen, {*selection.names, *selection.entries}))
+    chosen = select_values(sources, selection, service) if chosen is None else chosen
+    chosen = session.run(
+        reuse_earlier_entries(session.operations, service, chosen, {*selection.names, *selection.entries})
+    )
     declared = {key for key, entry in selection.entries.items() if entry == entry_name(key)} - selection.names.keys()
     spelled = session.run(select_own_spellings(session.operations, service, declared))
     chosen = [
@@ -107,7 +122,7 @@ def apply_selection(
             f"secrets migrated from this folder earlier are in the service {destination.former}; use --service to "
             f"read them"
         )
-    left = propose(read, chosen)
+    left = list_skipped_values(sources, chosen)
     named = frozenset((*options.only, *selection.names))
     if options.from_env:  # most of an environment is not secret
         left = [one for one in left if one.reason or one.found.key in named]
@@ -116,23 +131,23 @@ def apply_selection(
         service,
         [one._replace(why="--except", fixed=False) if one.found.key in options.without else one for one in left],
         named,
-        list(dict.fromkeys(found.key for source in read for found in source.found if is_reference(found.value))),
+        list(dict.fromkeys(found.key for source in sources for found in source.found if is_reference(found.value))),
         limited=bool(options.only) or options.from_env,
         answered=answered,
         selection=selection,
     )
 
 
-def _declared(session: Session, destination: Destination) -> Mapping[str, str]:
+def _find_declared_entries(session: Session, destination: MigrationDestination) -> Mapping[str, str]:
     """The entries, by variable, in which `check` and `run` look for the project's values, if that service has them."""
     with suppress(FactoryWagerError):
         manifest = current.manifest(session) if destination.project is None else destination.project.manifest
         if manifest is not None and (destination.project is None or destination.service in manifest.services):
-            return {name: each.entry for name, each in manifest.declarations.items() if each.kept_as is None}
+            return {name: each.entry for name, each in manifest.declarations.items() if each.foreign_entry is None}
     return {}
 
 
-def _ask(session: Session, offered: Sequence[Proposal], marked: set[str]) -> set[str]:
+def _ask(session: Session, offered: Sequence[SkippedValue], marked: set[str]) -> set[str]:
     """Ask which of these values go."""
     note = session.output.note
     first = {one.found.key: one for one in reversed(offered)}

@@ -9,23 +9,23 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ...errors import ConflictError
 from ...formats.found import ValueOrigin
 from ...model import Ref
-from ...project.manifest_file import ManifestChange, nearest
-from ...project.needs.declaration_drafts import Drafts, is_declarable
-from ..selection import sources_of
+from ...project.manifest_file import ManifestChange, find_nearest_manifest
+from ...project.needs.declaration_drafts import DeclarationDrafts, is_declarable
+from ..selection import list_sources
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.needs.initial import Initial
+    from ...project.needs.initial import InitialManifest
     from ...project.project import Project
     from ...project.value_files import ValueFile
     from ..selection import ChosenValue
-    from .destination import Destination
+    from .destination import MigrationDestination
     from .migrate import Options
 
-_UNNAMEABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", outside=False)
+_UNDECLARABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", outside=False)
 
 
-class InProject(NamedTuple):
+class ManifestPlan(NamedTuple):
     """The part of a migration that concerns the manifest.
 
     Attributes:
@@ -41,18 +41,18 @@ class InProject(NamedTuple):
     others: Sequence[str] = ()
 
 
-def nameable(source: ValueFile) -> ValueFile:
+def mark_undeclarable(source: ValueFile) -> ValueFile:
     """The same file of variables; those that a manifest cannot declare stay in it."""
     if source.format is None or source.format.name != "dotenv":
         return source
     return source._replace(
-        found=[each if is_declarable(each.key) else each._replace(origin=_UNNAMEABLE) for each in source.found]
+        found=[each if is_declarable(each.key) else each._replace(origin=_UNDECLARABLE) for each in source.found]
     )
 
 
-def in_project(
-    session: Session, options: Options, chosen: Sequence[ChosenValue], destination: Destination
-) -> InProject:
+def plan_manifest(
+    session: Session, options: Options, chosen: Sequence[ChosenValue], destination: MigrationDestination
+) -> ManifestPlan:
     """The declarations of these values that the project has, and with ``--declare`` those that it lacks.
 
     Raises:
@@ -61,43 +61,52 @@ def in_project(
     service, project = destination.service, destination.project
     if project is None:
         if not options.declare:
-            return InProject()
-        from ...project.commands.init import drafted, said
+            return ManifestPlan()
+        from ...project.commands.init import describe_written_manifest, draft_manifest
 
         entries = {each.found.key: Ref(destination.base, each.name) for each in chosen}
-        read = sources_of(chosen)
-        made = drafted(session, options, destination.folder, service=destination.base, read=read, entries=entries)
-        declared = frozenset(entries) & made.declarations.keys()
-        others = _others(made, destination, read)
-        return InProject(declared, [ManifestChange(made.path, None, made.text.encode())], said(made, options), others)
+        sources = list_sources(chosen)
+        draft = draft_manifest(
+            session, options, destination.folder, service=destination.base, read=sources, entries=entries
+        )
+        declared = frozenset(entries) & draft.declarations.keys()
+        others = _list_other_files(draft, destination, sources)
+        return ManifestPlan(
+            declared,
+            [ManifestChange(draft.path, None, draft.text.encode())],
+            describe_written_manifest(draft, options),
+            others,
+        )
     entries = {each.found.key: Ref(service, each.name) for each in chosen}
     if service not in project.manifest.services:
         if not options.declare:
-            return InProject()
+            return ManifestPlan()
         raise ConflictError(
             f"this project uses the service {project.manifest.service}, not {service}",
             hint="remove either --service or --declare",
         )
-    there = project.manifest.declarations
-    declared = frozenset(name for name, ref in entries.items() if name in there and there[name].entry == ref.name)
+    existing = project.manifest.declarations
+    declared = frozenset(name for name, ref in entries.items() if name in existing and existing[name].entry == ref.name)
     if not options.declare or len(declared) == len(entries):
-        return InProject(declared)
-    missing = _missing(project, chosen, entries, destination)
+        return ManifestPlan(declared)
+    missing = _draft_missing(project, chosen, entries, destination)
     if not missing:
-        return InProject(declared)
-    file = nearest(destination.folder, project.root)
-    note = f"{'Would declare' if options.dry_run else 'Declared'} {', '.join(missing)} in {file.shown}."
-    return InProject(declared | missing.keys(), [file.declaring(missing)], note)
+        return ManifestPlan(declared)
+    file = find_nearest_manifest(destination.folder, project.root)
+    note = f"{'Would declare' if options.dry_run else 'Declared'} {', '.join(missing)} in {file.display_path}."
+    return ManifestPlan(declared | missing.keys(), [file.plan_declarations(missing)], note)
 
 
-def _others(made: Initial, destination: Destination, read: Sequence[ValueFile]) -> list[str]:
+def _list_other_files(
+    draft: InitialManifest, destination: MigrationDestination, sources: Sequence[ValueFile]
+) -> list[str]:
     """The files of the project that have secrets, without those that were read."""
-    paths = {each.path for each in read}
-    return [file for file in made.files if os.path.realpath(os.path.join(destination.folder, file)) not in paths]
+    paths = {each.path for each in sources}
+    return [file for file in draft.files if os.path.realpath(os.path.join(destination.folder, file)) not in paths]
 
 
-def declare_the_rest(
-    session: Session, options: Options, destination: Destination, read: Sequence[ValueFile]
+def write_initial_manifest(
+    session: Session, options: Options, destination: MigrationDestination, sources: Sequence[ValueFile]
 ) -> Sequence[str]:
     """Write a manifest, as `init` does, for ``--declare`` without values that go, unless there is one.
 
@@ -109,23 +118,23 @@ def declare_the_rest(
     """
     if not options.declare or destination.project is not None:
         return ()
-    from ...project.commands.init import drafted, said
+    from ...project.commands.init import describe_written_manifest, draft_manifest
 
-    made = drafted(session, options, destination.folder)
-    if made.declarations:
-        ManifestChange(made.path, None, made.text.encode()).write(rehearse=options.dry_run)
-        session.output.note(said(made, options))
-    return _others(made, destination, read)
+    draft = draft_manifest(session, options, destination.folder)
+    if draft.declarations:
+        ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
+        session.output.note(describe_written_manifest(draft, options))
+    return _list_other_files(draft, destination, sources)
 
 
-def _missing(
-    project: Project, chosen: Sequence[ChosenValue], entries: Mapping[str, Ref], destination: Destination
+def _draft_missing(
+    project: Project, chosen: Sequence[ChosenValue], entries: Mapping[str, Ref], destination: MigrationDestination
 ) -> Mapping[str, Mapping[str, Any]]:
     """The declarations that the project lacks, by variable."""
-    drafts = Drafts(destination.folder)
-    for source in sources_of(chosen):
-        drafts.read(source, example=False)
-    drafts.stored(entries)
-    declarations = drafts.declarations(destination.service)
-    there = project.manifest.declarations
-    return {name: declarations[name] for name in entries if name in declarations and name not in there}
+    drafts = DeclarationDrafts(destination.folder)
+    for source in list_sources(chosen):
+        drafts.add_value_file(source, example=False)
+    drafts.set_entries(entries)
+    declarations = drafts.build_declarations(destination.service)
+    existing = project.manifest.declarations
+    return {name: declarations[name] for name in entries if name in declarations and name not in existing}

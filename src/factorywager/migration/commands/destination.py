@@ -1,4 +1,4 @@
-"""`destination_of`: find the service to which the values of files go, and its project."""
+"""`find_destination`: find the service to which the values of files go, and its project."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
 from ...project import current, folders
-from ...project.dotenv.file_names import profile_of
+from ...project.dotenv.file_names import parse_profile
 from ...project.location import may_have_project
-from ...project.manifest_file import manifest_in
-from ...project.needs.declaration_drafts import Drafts
-from ...project.needs.initial import part_of
-from ...project.outcome import wipe
+from ...project.manifest_file import find_manifest_in
+from ...project.needs.declaration_drafts import DeclarationDrafts
+from ...project.needs.initial import name_subproject_service
+from ...project.outcome import wipe_outcomes
 from ..importing.finding import may_include
-from ..project import ProjectServices, folder_of, is_settings_folder
-from ..selection import service_of
+from ..project import ProjectServices, find_common_folder, is_settings_folder
+from ..selection import find_tool_service
 from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .migrate import Options
 
 
-class Destination(NamedTuple):
+class MigrationDestination(NamedTuple):
     """The service and project that migrated values go to.
 
     Attributes:
@@ -51,12 +51,12 @@ class Destination(NamedTuple):
     former: str | None = None
     advice: str | None = None
     apart: str | None = None
-    fallback: Destination | None = None
+    fallback: MigrationDestination | None = None
 
 
-def destination_of(
-    session: Session, options: Options, read: Sequence[ValueFile], journals: Sequence[Journal[FileNote]]
-) -> Destination:
+def find_destination(
+    session: Session, options: Options, sources: Sequence[ValueFile], journals: Sequence[Journal[FileNote]]
+) -> MigrationDestination:
     """The destination of these files' values: the service that the user has named, else that of their project.
 
     Outside a project it is the shared service, where programs that call ``Bun.secrets`` look for them.
@@ -68,13 +68,13 @@ def destination_of(
         ArgumentValueError: the manifest is not valid, or lacks the files' profile; or they have several services.
     """
     here = os.path.realpath(os.curdir)
-    if not session.has_named_service and (told := service_of(read)) is not None:
-        return Destination(told, session.settings.service, here)
-    folder = folder_of([source.path for source in read if source.path is not None])
+    if not session.has_named_service and (named_service := find_tool_service(sources)) is not None:
+        return MigrationDestination(named_service, session.settings.service, here)
+    folder = find_common_folder([source.path for source in sources if source.path is not None])
     if folder is None:
-        return Destination(session.service, session.service, here)
-    profile = _profile(session, read) if options.declare else None
-    project = _project(session, folder, profile)
+        return MigrationDestination(session.service, session.service, here)
+    profile = _infer_profile(session, sources) if options.declare else None
+    project = _load_project(session, folder, profile)
     if options.declare and project is None and not _has_programs(folder):
         folder = here
     services = ProjectServices.of([os.path.join(folder, ".env")], journals)
@@ -85,12 +85,12 @@ def destination_of(
     if (
         options.declare
         and project is not None
-        and (not is_member or _is_part(session, project, folder, services, read))
+        and (not is_member or _is_subproject(session, project, folder, services, sources))
     ):
         project = None
     shared = session.settings.service
     if session.has_named_service:
-        return Destination(
+        return MigrationDestination(
             session.service, session.service, folder, project, apart=services.other_than(session.service)
         )
     if project is not None:
@@ -98,43 +98,49 @@ def destination_of(
         former = None if services.earlier in (None, shared, own.service) else services.earlier
         service, base = own.services[0], own.service
     else:
-        drafts = Drafts(folder)
-        for source in read:
-            drafts.read(source, example=False)
-        referred = drafts.service()  # where references in the files lead already: `init` chooses it, too
-        is_loose = {referred, services.earlier} <= {None, shared} and folders.service_of(folder) is None
+        drafts = DeclarationDrafts(folder)
+        for source in sources:
+            drafts.add_value_file(source, example=False)
+        referred = drafts.guess_service()  # where references in the files lead already: `init` chooses it, too
+        is_loose = {referred, services.earlier} <= {None, shared} and folders.find_folder_service(folder) is None
         if is_loose and not options.declare and services.own is not None:
-            hint = _advice(folder, here, is_new=services.earlier is None)
-            own_service = Destination(services.own, services.own, folder, None, referred or services.earlier, hint)
-            return Destination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
+            hint = _advise_on_conflict(folder, here, is_new=services.earlier is None)
+            own_service = MigrationDestination(
+                services.own, services.own, folder, None, referred or services.earlier, hint
+            )
+            return MigrationDestination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
         base, former = referred or services.proposed or shared, None
         if options.declare and base in (services.own, shared):  # others get the file, and share other things
-            part = part_of(above, folder) if above is not None and is_member else None
+            part = name_subproject_service(above, folder) if above is not None and is_member else None
             base = part or services.own or shared
         service = f"{base}/{profile}" if profile else base
-    advice = None if base == shared else _advice(folder, here, is_new=project is None and services.earlier is None)
-    return Destination(service, base, folder, project, former, advice, services.other_than(service))
+    advice = (
+        None
+        if base == shared
+        else _advise_on_conflict(folder, here, is_new=project is None and services.earlier is None)
+    )
+    return MigrationDestination(service, base, folder, project, former, advice, services.other_than(service))
 
 
-def _advice(folder: str, here: str, *, is_new: bool) -> str:
-    taking = "overwrite the stored values (force=True), or skip a variable (without=VARIABLE)"
+def _advise_on_conflict(folder: str, here: str, *, is_new: bool) -> str:
+    options_hint = "overwrite the stored values (force=True), or skip a variable (without=VARIABLE)"
     if is_new:  # what is there may be of another project with this name
-        taking = f"use a separate service for this project (service=NAME), {taking}"
+        options_hint = f"use a separate service for this project (service=NAME), {options_hint}"
     return (
-        taking
+        options_hint
         if folder == here
-        else f"run the command in {os.path.relpath(folder)} to store its secrets separately, or {taking}"
+        else f"run the command in {os.path.relpath(folder)} to store its secrets separately, or {options_hint}"
     )
 
 
-def _profile(session: Session, read: Sequence[ValueFile]) -> str | None:
+def _infer_profile(session: Session, sources: Sequence[ValueFile]) -> str | None:
     """The profile of these files, by their names: ``production`` of ``.env.production``."""
-    files = [os.path.basename(source.path or "") for source in read]
-    profiles = {profile_of(file) if dotenv.recognizes(file) else None for file in files}
+    files = [os.path.basename(source.path or "") for source in sources]
+    profiles = {parse_profile(file) if dotenv.recognizes(file) else None for file in files}
     return profiles.pop() if len(profiles) == 1 and not session.settings.profiles else None
 
 
-def _project(session: Session, folder: str, profile: str | None) -> Project | None:
+def _load_project(session: Session, folder: str, profile: str | None) -> Project | None:
     """The project of a folder, in that profile."""
     if not may_have_project(folder):
         return None
@@ -142,7 +148,7 @@ def _project(session: Session, folder: str, profile: str | None) -> Project | No
         session.settings = session.settings.under(profile=profile)
     with suppress(NotFoundError):
         try:
-            return current.project_of(session, session.settings.profiles, folder)
+            return current.load_project(session, session.settings.profiles, folder)
         except ArgumentValueError as error:
             if profile is not None and "profile" in error.message and profile in error.message:
                 error.hint = f'add `[profiles.{profile}]` with `inherits = ["default"]` to factorywager.toml'
@@ -150,24 +156,24 @@ def _project(session: Session, folder: str, profile: str | None) -> Project | No
     return None
 
 
-def _is_part(
-    session: Session, project: Project, folder: str, services: ProjectServices, read: Sequence[ValueFile]
+def _is_subproject(
+    session: Session, project: Project, folder: str, services: ProjectServices, sources: Sequence[ValueFile]
 ) -> bool:
     """Whether a folder is to be a project of its own below another one.
 
     It has programs of its own, or it is the current one, and the project above has values of the same variables.
     """
-    if manifest_in(folder) is not None or services.earlier == project.manifest.service:
+    if find_manifest_in(folder) is not None or services.earlier == project.manifest.service:
         return False
     if _has_programs(folder) or folder != os.path.realpath(os.curdir):
         return _has_programs(folder)
-    names = [found.key for source in read for found in source.found if found.key in project.manifest.declarations]
-    resolver = current.resolver_of(session, project)
+    names = [found.key for source in sources for found in source.found if found.key in project.manifest.declarations]
+    resolver = current.create_resolver(session, project)
     try:
         outcomes = session.run(resolver.resolve_all(names))
     finally:
         resolver.close()
-    wipe(outcomes)
+    wipe_outcomes(outcomes)
     return any(each.value is not None for each in outcomes.values())
 
 

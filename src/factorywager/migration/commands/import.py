@@ -25,28 +25,28 @@ import os
 import time
 from typing import TYPE_CHECKING, Any, cast
 
-from ...cli.options import RehearsedOptions, flag, remaining, repeated
+from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
-from ...formats.recognition import recognized
+from ...formats.recognition import detect_format
 from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
-from ...project.manifest.compiled import DEFAULT
-from ..importing.batch import Batch, carry_out, plan_batch
-from ..importing.choosing import Wishes
-from ..importing.gathering import Gathered, gather
+from ...project.manifest.compiled import DEFAULT_PROFILE
+from ..importing.batch import ImportBatch, plan_batch, run_batch
+from ..importing.choosing import ImportSelection
+from ..importing.gathering import ImportInput, gather_input
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
 from ..importing.plaintext import describe_alternatives
-from ..importing.planning import Context
-from ..importing.targets import Services
+from ..importing.planning import ImportContext
+from ..importing.targets import ServiceDefaults
 from ..mcp.configs import is_mcp_file
 from ..mcp.tokens import list_files_with_tokens
-from ..migrations import Migrations
+from ..migrations import Migrator
 from . import migrate
 from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
 from .import_report import ImportReport
@@ -58,7 +58,7 @@ if TYPE_CHECKING:
     from .documents import Forgotten, Migrated, MigrationRuns, Reverted, UndoneImport
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("undo", "resolve_op"), ("undo", "yes"), ("all", "only"))
 
     files: tuple[str, ...] = remaining("FILES", "files to import (default: .env and .env.local)")
@@ -89,8 +89,8 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
             given["secrets"] = True
         session.options = migrate.Options(**given, replace=True, declare=True)
         return cast("Result[Any]", migrate.run(session, session.options))
-    named = [session.run(value_files.read(file, "dotenv", deadline)) for file in options.files]
-    migrations = Migrations(session.operations, session.another, int(time.time()))
+    named = [session.run(value_files.read_value_file(file, "dotenv", deadline)) for file in options.files]
+    migrations = Migrator(session.operations, session.open_store, int(time.time()))
     try:
         if not named:
             _mention_mcp_configs(session)
@@ -111,31 +111,31 @@ def _mention_mcp_configs(session: Session) -> None:
 def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
     if not os.path.isfile(file):
         return False
-    raw = session.run(value_files.raw(file, deadline))
-    return sops.detect_type(raw) is not None or recognized(raw, file).name == "dotenv"
+    raw = session.run(value_files.read_raw(file, deadline))
+    return sops.detect_type(raw) is not None or detect_format(raw, file).name == "dotenv"
 
 
-def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrations) -> Result[Any]:
+def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrator) -> Result[Any]:
     session.allow_protected()  # only to undo a failed import that has replaced a protected value
-    journals = session.run(migrations.journals())
-    services = Services(session.settings.service, session.has_named_service, journals)
+    journals = session.run(migrations.list_journals())
+    services = ServiceDefaults(session.settings.service, session.has_named_service, journals)
     if any(source.is_encrypted for source in named):
         return _import_encrypted(session, options, named, migrations, services)
     try:
-        gathered = session.run(gather(named, services, Deadline(options.timeout)))
+        gathered = session.run(gather_input(named, services, Deadline(options.timeout)))
     except NotFoundError:
         for text in session.run(describe_alternatives(os.curdir)):
             session.output.warning(text)
         raise
     if all(file.source.is_encrypted for file in gathered.files):
         return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
-    migrate.heed_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
+    migrate.check_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
     _check_names(session, options, [file.source for file in gathered.files])
     may_ask = _may_ask(session, options)
     context = _make_context(session, options, gathered)
     context = context._replace(op_values=_resolve_op(session, options, gathered, may_ask=may_ask))
 
-    def plan(context: Context) -> Batch:
+    def plan(context: ImportContext) -> ImportBatch:
         return session.run(plan_batch(context, gathered.root, gathered.folders, session.settings.service))
 
     report = ImportReport(session, options, gathered, plan(context))
@@ -149,20 +149,22 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     session.new_services.update(job.service for job in batch.jobs)
     try:
         if options.dry_run or len(batch.jobs) > 1:  # no app is changed if another one cannot be
-            for job, tally in zip(batch.jobs, report.tallies, strict=True):
-                session.run(migrations.rehearse(job, tally))
+            for job, job_progress in zip(batch.jobs, report.job_progresses, strict=True):
+                session.run(migrations.check_writable(job, job_progress))
         if batch.jobs and not options.dry_run:
-            with line.of_steps(session.output) as progress:
-                session.run(carry_out(migrations, context, batch, report.tallies, progress, session.output.warning))
+            with line.make_step_progress(session.output) as progress:
+                session.run(
+                    run_batch(migrations, context, batch, report.job_progresses, progress, session.output.warning)
+                )
     except BaseException as error:
-        if all(tally.plan is None for tally in report.tallies):
+        if all(job_progress.plan is None for job_progress in report.job_progresses):
             raise
-        return report.conclude(error)  # Ctrl-C too: the report must say what was written
-    return report.conclude()
+        return report.build_result(error)  # Ctrl-C too: the report must say what was written
+    return report.build_result()
 
 
 def _import_encrypted(
-    session: Session, options: Options, sources: Sequence[ValueFile], migrations: Migrations, services: Services
+    session: Session, options: Options, sources: Sequence[ValueFile], migrations: Migrator, services: ServiceDefaults
 ) -> Result[Any]:
     from .import_encrypted import decrypt_all, import_encrypted
 
@@ -173,23 +175,23 @@ def _import_encrypted(
         )
     if options.resolve_op:
         raise ArgumentValueError("--resolve-op cannot be used with sops files", hint="remove --resolve-op")
-    migrate.heed_interrupted(session, {source.path or "" for source in sources}, services.journals)
+    migrate.check_interrupted(session, {source.path or "" for source in sources}, services.journals)
     sources = decrypt_all(session, sources)
     _check_names(session, options, sources)
-    wishes, profile = _read_wishes(options), _get_profile(session)
+    selection, profile = _read_selection(options), _get_profile(session)
     return import_encrypted(
         session,
         migrations,
         sources,
         services,
-        wishes,
+        selection,
         profile=profile,
         force=options.force,
         may_ask=_may_ask(session, options),
     )
 
 
-def _resolve_op(session: Session, options: Options, gathered: Gathered, *, may_ask: bool) -> list[OpValue]:
+def _resolve_op(session: Session, options: Options, gathered: ImportInput, *, may_ask: bool) -> list[OpValue]:
     """The values with 1Password references; those that the user wants and agrees to are read."""
     values = list(find_op_values([file for _, files in gathered.folders for file in files], os.environ))
     wanted = [
@@ -203,34 +205,38 @@ def _resolve_op(session: Session, options: Options, gathered: Gathered, *, may_a
     return [*values, *session.run(read_op_values(wanted, options.timeout, at_terminal=session.at_terminal))]
 
 
-def _read_wishes(options: Options) -> Wishes:
+def _read_selection(options: Options) -> ImportSelection:
     is_explicit = bool(options.files or options.only or options.all)
-    return Wishes(options.all, frozenset(options.only) or None, frozenset(options.without), committed=is_explicit)
+    return ImportSelection(
+        options.all, frozenset(options.only) or None, frozenset(options.without), committed=is_explicit
+    )
 
 
 def _get_profile(session: Session) -> str | None:
-    return next((each for each in reversed(session.settings.profiles) if each != DEFAULT), None)
+    return next((each for each in reversed(session.settings.profiles) if each != DEFAULT_PROFILE), None)
 
 
-def _make_context(session: Session, options: Options, gathered: Gathered) -> Context:
+def _make_context(session: Session, options: Options, gathered: ImportInput) -> ImportContext:
     other = session.other_store
     provider = None if "://" in (other or "") else other  # a comment has no room for an address
     profile = None if gathered.root.file is None else _get_profile(session)
     survey = gathered.survey
     files = survey.list_loadable_files()
-    return Context(session.operations, _read_wishes(options), survey.top, files, provider, profile, options.only)
+    return ImportContext(
+        session.operations, _read_selection(options), survey.top, files, provider, profile, options.only
+    )
 
 
 def _check_names(session: Session, options: Options, sources: Sequence[ValueFile]) -> None:
     """Reject `--only` with a variable that no file has, and warn of such an `--except`."""
-    there = {found.key for source in sources for found in source.found}
+    present = {found.key for source in sources for found in source.found}
     files = ", ".join(source.given or "" for source in sources)
-    if absent := [name for name in options.only if name not in there]:
-        near = suggest_name(absent[0], sorted(there))
+    if absent := [name for name in options.only if name not in present]:
+        near = suggest_name(absent[0], sorted(present))
         raise NotFoundError(
             f"variable not found in {files}: {', '.join(absent)}; nothing was imported",
             hint=f"did you mean {near}?" if near else "run `fw import --dry-run` to see the secrets",
         )
     for name in dict.fromkeys(options.without):
-        if name not in there:
+        if name not in present:
             session.output.warning(f"excluded variable not found in {files}: {name}")

@@ -6,10 +6,10 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
-from ...cli.output import name_program, shown
+from ...cli.output import adapt_program_name, escape_text
 from ...cli.results import Result
-from ...cli.spans import iso_of
-from ...cli.statuses import FOUND
+from ...cli.spans import format_iso_seconds
+from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
@@ -19,17 +19,17 @@ from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
 from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
 from ..importing.finding import find_owner, is_app, locate_file
-from ..importing.targets import find_target, load_project
-from ..transaction import Tally
+from ..importing.targets import find_project, find_target
+from ..transaction import MigrationProgress
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_replaced, describe_step, format_run, name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.value_files import ValueFile
-    from ..importing.choosing import Wishes
-    from ..importing.targets import Services
-    from ..migrations import Migrations
+    from ..importing.choosing import ImportSelection
+    from ..importing.targets import ServiceDefaults
+    from ..migrations import Migrator
     from .documents import Migrated
 
 
@@ -44,10 +44,10 @@ def decrypt_all(session: Session, sources: Sequence[ValueFile]) -> list[ValueFil
 
 def import_encrypted(
     session: Session,
-    migrations: Migrations,
+    migrations: Migrator,
     sources: Sequence[ValueFile],
-    services: Services,
-    wishes: Wishes,
+    services: ServiceDefaults,
+    selection: ImportSelection,
     *,
     profile: str | None,
     force: bool,
@@ -55,42 +55,44 @@ def import_encrypted(
 ) -> Result[Any]:
     """Store the variables of decrypted files, and declare them."""
     target = find_target(_find_folder(sources), (), services, ())
-    plan = session.run(plan_encrypted(session.operations, target, sources, wishes, profile, session.settings.service))
+    plan = session.run(
+        plan_encrypted(session.operations, target, sources, selection, profile, session.settings.service)
+    )
     _announce(session, plan, sources)
     if (
         may_ask
         and plan.jobs
-        and not (wishes.every or wishes.only)
+        and not (selection.every or selection.only)
         and not confirm_step(session, f"Copy them to {name_store(session)}?")
     ):
         return Result(text="Nothing was imported.")
     force = confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask and not force) or force
     jobs = [job._replace(force=force) for job in plan.jobs.values()]
     session.new_services.update(job.service for job in jobs)
-    tallies = [Tally() for _ in jobs]
+    job_progresses = [MigrationProgress() for _ in jobs]
     failure = None
     try:
-        for job, tally in zip(jobs, tallies, strict=True):
-            session.run(migrations.rehearse(job, tally))
+        for job, job_progress in zip(jobs, job_progresses, strict=True):
+            session.run(migrations.check_writable(job, job_progress))
         if not session.dry_run:
-            with line.of_steps(session.output) as progress:
-                for job, tally in zip(jobs, tallies, strict=True):
-                    session.run(migrations.migrate(job, tally, progress=progress))
+            with line.make_step_progress(session.output) as progress:
+                for job, job_progress in zip(jobs, job_progresses, strict=True):
+                    session.run(migrations.migrate(job, job_progress, progress=progress))
             try:
                 session.run(check_encrypted(session.operations, plan, session.output.warning))
             except FactoryWagerError as error:
-                session.run(undo_batch(migrations, tallies, error))
+                session.run(undo_batch(migrations, job_progresses, error))
                 raise
     except BaseException as error:  # Ctrl-C too: the report must say what was written
-        if all(tally.plan is None for tally in tallies):
+        if all(job_progress.plan is None for job_progress in job_progresses):
             raise
         failure = error
-    lines = [] if failure is not None else _summarize(session, plan, sources, tallies)
+    lines = [] if failure is not None else _summarize(session, plan, sources, job_progresses)
     return Result(
-        lambda: _make_document(session, plan, sources, tallies),
-        text=name_program("\n".join(map(shown, lines))) or None,
+        lambda: _make_document(session, plan, sources, job_progresses),
+        text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
         failure=failure,
-        status=FOUND if any(each.is_stuck for each in plan.skipped) else 0,
+        status=EXIT_FOUND if any(each.is_stuck for each in plan.skipped) else 0,
     )
 
 
@@ -101,7 +103,7 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
         ArgumentValueError: the files belong to several apps.
     """
     here = os.path.realpath(os.curdir)
-    project = load_project(here)
+    project = find_project(here)
     root = here if project is None else project.directory
     folders = {find_owner(locate_file(source.given or ""), here) for source in sources}
     if len(folders) > 1:
@@ -129,15 +131,17 @@ def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile
 
 
 def _summarize(
-    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], tallies: Sequence[Tally]
+    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Iterator[str]:
     files, dry_run = _name_files(sources), session.dry_run
-    if not any(tally.plan is not None and tally.plan.changes_something for tally in tallies):
+    if not any(
+        job_progress.plan is not None and job_progress.plan.changes_something for job_progress in job_progresses
+    ):
         yield f"No new values to copy from {files}. Nothing was changed."
         return
     what = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
     yield f"Would copy {what}." if dry_run else f"Copied {what}, and left {files} unchanged."
-    yield from describe_replaced(plan.jobs.values(), tallies, dry_run=dry_run)
+    yield from describe_replaced(plan.jobs.values(), job_progresses, dry_run=dry_run)
     if plan.manifest is not None:
         path = os.path.relpath(plan.manifest.path)
         yield f"Would write {path}." if dry_run else f"Wrote {path}. It contains no secrets, so commit it."
@@ -156,24 +160,24 @@ def _name_files(sources: Sequence[ValueFile]) -> str:
 
 
 def _make_document(
-    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], tallies: Sequence[Tally]
+    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Migrated:
-    journals = [tally.journal for tally in tallies if tally.journal is not None]
+    journals = [job_progress.journal for job_progress in job_progresses if job_progress.journal is not None]
     document = {
         "source": sources[0].given if len(sources) == 1 else None,
         "service": next((job.service for job in plan.jobs.values()), plan.target.service),
         "store": session.store,
         "dry_run": session.dry_run,
         "treatment": "keep",
-        "undo_until": iso_of(journals[0].undo_until) if journals else None,
+        "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
         "files": [
             {"file": each.given, "format": each.format and each.format.name, "outcome": "kept"} for each in sources
         ],
         "entries": [
-            describe_step(tally, step, "the file's format", dry_run=session.dry_run)
-            for tally in tallies
-            if tally.plan is not None
-            for step in tally.plan.steps
+            describe_step(job_progress, step, "the file's format", dry_run=session.dry_run)
+            for job_progress in job_progresses
+            if job_progress.plan is not None
+            for step in job_progress.plan.steps
         ],
         "left": [
             {"file": each.source.given, "variable": each.found.key, "line": None, "looks_like": None, "why": each.why}

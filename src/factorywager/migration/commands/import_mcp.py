@@ -8,25 +8,25 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from ...cli.output import name_program, shown
+from ...cli.output import adapt_program_name, escape_text
 from ...cli.program_path import locate_program
 from ...cli.results import Result
-from ...cli.spans import iso_of
-from ...cli.statuses import FOUND
+from ...cli.spans import format_iso_seconds
+from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...transports.git import committed_at
+from ...transports.git import read_committed_file
 from ..importing.cautions import join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
-from ..mcp.planning import McpPlan, name_service, plan_import
+from ..mcp.planning import McpPlan, name_service, plan_mcp_import
 from ..mcp.tokens import McpToken, find_tokens
-from ..migrations import Migrations
-from ..transaction import Tally
+from ..migrations import Migrator
+from ..transaction import MigrationProgress
 from . import migrate
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_step, name_store
@@ -63,45 +63,49 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
         store = named if config.project is None else session.other_store
         launcher = choose_launcher(config, locate_program(), store)
         wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
-        plans.append(plan_import(config, raw, wanted, service, launcher, batch, taken))
+        plans.append(plan_mcp_import(config, raw, wanted, service, launcher, batch, taken))
     active = [plan for plan in plans if plan.job is not None]
     if any(plan.config.project is not None for plan in active):
         require_program()
-    tallies, failure = [Tally() for _ in active], None
-    with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
+    job_progresses, failure = [MigrationProgress() for _ in active], None
+    with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         paths = {os.path.realpath(plan.config.given) for plan in plans}
-        migrate.heed_interrupted(session, paths, session.run(migrations.journals()))
+        migrate.check_interrupted(session, paths, session.run(migrations.list_journals()))
         for plan in plans:
             _announce(session, plan)
         question = f"Move to {name_store(session)}, and start these servers through `fw run`?"
-        if active and may_ask and not (options.all or options.only or confirm_step(session, name_program(question))):
+        if (
+            active
+            and may_ask
+            and not (options.all or options.only or confirm_step(session, adapt_program_name(question)))
+        ):
             return Result(text="Nothing was moved.")
         jobs = [plan.job for plan in active if plan.job is not None]
         force = options.force or confirm_overwriting(session, migrations, jobs, may_ask=may_ask)
         try:
-            for job, tally in zip(jobs, tallies, strict=True):
-                session.run(migrations.rehearse(job._replace(force=force), tally))
-            with line.of_steps(session.output) as progress:
-                for job, tally in () if session.dry_run else zip(jobs, tallies, strict=True):
-                    session.run(migrations.migrate(job._replace(force=force), tally, progress=progress))
+            for job, job_progress in zip(jobs, job_progresses, strict=True):
+                session.run(migrations.check_writable(job._replace(force=force), job_progress))
+            with line.make_step_progress(session.output) as progress:
+                for job, job_progress in () if session.dry_run else zip(jobs, job_progresses, strict=True):
+                    session.run(migrations.migrate(job._replace(force=force), job_progress, progress=progress))
         except BaseException as error:  # Ctrl-C too: the report must say what was written
-            if all(tally.plan is None for tally in tallies):
+            if all(job_progress.plan is None for job_progress in job_progresses):
                 raise
             failure = error
-    done = [plan for plan, tally in zip(active, tallies, strict=True) if tally.journal is not None]
+    done = [plan for plan, job_progress in zip(active, job_progresses, strict=True) if job_progress.journal is not None]
     lines = _summarize(session, plans, active if session.dry_run else done) if failure is None or done else ()
     return Result(
-        lambda: _make_document(session, plans, tallies),
-        text=name_program("\n".join(map(shown, lines))) or None,
+        lambda: _make_document(session, plans, job_progresses),
+        text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
         failure=failure,
-        status=FOUND if any(_list_stuck(plan) for plan in plans) else 0,
+        status=EXIT_FOUND if any(_list_stuck(plan) for plan in plans) else 0,
     )
 
 
 def _read_files(session: Session, names: Sequence[str]) -> list[tuple[McpConfig, bytes]]:
     files = []
     for name in {os.path.realpath(name): name for name in names}.values():
-        raw = session.run(value_files.raw(name, Deadline(session.options.timeout)))
+        raw = session.run(value_files.read_raw(name, Deadline(session.options.timeout)))
         if not is_mcp_file(name):
             raise ArgumentValueError(
                 f"{name} does not configure MCP servers, so it cannot be imported together with files that do",
@@ -145,7 +149,7 @@ def _announce(session: Session, plan: McpPlan) -> None:
     for problem in dict.fromkeys(token.problem for token in _list_stuck(plan)):
         labels = [*dict.fromkeys(token.label for token in plan.left if token.problem == problem)]
         output.warning(f"{', '.join(labels)} {'stays' if len(labels) == 1 else 'stay'} in {file}: {problem}")
-    committed = session.run(committed_at(file, Deadline(session.options.timeout))) if plan.moved else None
+    committed = session.run(read_committed_file(file, Deadline(session.options.timeout))) if plan.moved else None
     if committed is not None:
         is_leaked = any(token.reason and token.value.encode() in committed for token in plan.moved)
         more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
@@ -171,16 +175,16 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
         yield f"Undo (for 30 days):  fw import --undo{session.store_option} {join_arguments(files)}"
 
 
-def _make_document(session: Session, plans: Sequence[McpPlan], tallies: Sequence[Tally]) -> Migrated:
-    journals = [tally.journal for tally in tallies if tally.journal is not None]
-    changed = {path for tally in tallies for path in tally.changed}
+def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: Sequence[MigrationProgress]) -> Migrated:
+    journals = [job_progress.journal for job_progress in job_progresses if job_progress.journal is not None]
+    changed = {path for job_progress in job_progresses for path in job_progress.changed}
     document = {
         "source": plans[0].config.given if len(plans) == 1 else None,
         "service": plans[0].service,
         "store": session.store,
         "dry_run": session.dry_run,
         "treatment": "replace",
-        "undo_until": iso_of(journals[0].undo_until) if journals else None,
+        "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
         "files": [
             {
                 "file": plan.config.given,
@@ -190,10 +194,10 @@ def _make_document(session: Session, plans: Sequence[McpPlan], tallies: Sequence
             for plan in plans
         ],
         "entries": [
-            describe_step(tally, step, token.reason, dry_run=session.dry_run)
-            for plan, tally in zip((plan for plan in plans if plan.job is not None), tallies, strict=True)
-            if tally.plan is not None
-            for token, step in zip(plan.moved, tally.plan.steps, strict=True)
+            describe_step(job_progress, step, token.reason, dry_run=session.dry_run)
+            for plan, job_progress in zip((plan for plan in plans if plan.job is not None), job_progresses, strict=True)
+            if job_progress.plan is not None
+            for token, step in zip(plan.moved, job_progress.plan.steps, strict=True)
         ],
         "left": [
             {

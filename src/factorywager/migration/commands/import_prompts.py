@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.output import say, shown
+from ...cli.output import escape_text, write_stderr
 from ...model import Ref
 from ..importing.cautions import join_names
 from ..reference_warnings import warn_of_sharing
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
-    from ..importing.batch import Batch
+    from ..importing.batch import ImportBatch
     from ..importing.onepassword import OpValue
-    from ..migrations import Job, Migrations
+    from ..migrations import MigrationJob, Migrator
 
 
-def ask_to_move(session: Session, batch: Batch) -> frozenset[str] | None:
+def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
     """The variables that the user wants to move; ``None`` for the proposed ones."""
     proposed = {move.found.key: move.reason for plan in batch.plans for move in plan.moves if move.is_new}
     while proposed:
@@ -62,7 +62,7 @@ def confirm_step(session: Session, question: str) -> bool:
             return not answer.startswith("n")
 
 
-def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, may_ask: bool) -> bool:
+def ask_to_replace(session: Session, migrations: Migrator, batch: ImportBatch, *, may_ask: bool) -> bool:
     """Whether the user agrees to replace stored values by those of the files."""
     is_declared = any(plan.target.file is not None for plan in batch.plans)
     return (may_ask or is_declared) and confirm_overwriting(session, migrations, batch.jobs, may_ask=may_ask)
@@ -71,11 +71,11 @@ def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, ma
 def ask_to_resolve(session: Session, values: Sequence[OpValue]) -> bool:
     """Whether the user agrees to read these items.  The file may come from a clone, and can name any item."""
     for each in values:  # unlike a note, --quiet does not hide these
-        say(shown(f"  {each.name}  {', '.join(each.references)}"))
+        write_stderr(escape_text(f"  {each.name}  {', '.join(each.references)}"))
     return session.prompts.confirm("Read these from 1Password, and give them to this project?")
 
 
-def confirm_overwriting(session: Session, migrations: Migrations, jobs: Sequence[Job], *, may_ask: bool) -> bool:
+def confirm_overwriting(session: Session, migrations: Migrator, jobs: Sequence[MigrationJob], *, may_ask: bool) -> bool:
     """Warn of stored values that other projects share, and ask whether to overwrite those that differ."""
     names: dict[str, bool] = {}
     for job in jobs:

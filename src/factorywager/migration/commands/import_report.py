@@ -6,48 +6,48 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.output import name_program, shown
+from ...cli.output import adapt_program_name, escape_text
 from ...cli.results import Result
-from ...cli.spans import iso_of
-from ...cli.statuses import FOUND
+from ...cli.spans import format_iso_seconds
+from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
-from ...formats.found import Found
-from ...ledger.fingerprints import SHOWN
+from ...formats.found import FoundValue
+from ...ledger.fingerprints import SHOWN_DIGITS
 from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.shell import chain_commands, join_arguments, quote_argument
-from ...project.dotenv.layout import Layout
-from ...transports.git import committed_at
+from ...project.dotenv.layout import DotenvLayout
+from ...transports.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
-from ..importing.choosing import COMMITTED, Candidate
+from ..importing.choosing import COMMITTED, ImportCandidate
 from ..importing.gathering import find_other_files
 from ..importing.plaintext import describe_leftovers
-from ..importing.reading import Reading
-from ..selection import STRAY, looks_like
+from ..importing.reading import LineReading
+from ..selection import STRAY_SECRET, find_secret_reason
 from ..starts import find_start_command
-from ..transaction import Tally
-from ..unparsed import unparsed_secrets
+from ..transaction import MigrationProgress
+from ..unparsed import find_unparsed_secrets
 from .labels import describe_skip
 
 if TYPE_CHECKING:
-    from ...cli.options import RehearsedOptions
+    from ...cli.options import DryRunOptions
     from ...cli.session import Session
-    from ..importing.batch import Batch
-    from ..importing.gathering import Gathered
+    from ..importing.batch import ImportBatch
+    from ..importing.gathering import ImportInput
     from ..importing.planning import FolderPlan
-    from ..migrations import Job
+    from ..migrations import MigrationJob
     from ..plan import MigrationStep
     from .documents import Migrated
 
-_MOST: Final = 8  # files in a hint
+_MAX_FILES: Final = 8  # files in a hint
 _WIDTH: Final = 80  # columns of a usual terminal
-_DONE: Final = {"new": "migrated", "conflict": "replaced"}
-_PLAIN: Final = {
+_OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
+_EXPLANATIONS: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
-    STRAY: "a comment or command there seems to contain a secret; remove it by hand",
+    STRAY_SECRET: "a comment or command there seems to contain a secret; remove it by hand",
     OP_UNRESOLVED: "1Password references (op://) are read only with your consent; review them in the file, then run "
     "`fw import` in a terminal, or add --resolve-op",
 }
@@ -66,14 +66,14 @@ class ImportReport:
     def __init__(
         self,
         session: Session,
-        options: RehearsedOptions,
-        gathered: Gathered,
-        batch: Batch,
+        options: DryRunOptions,
+        gathered: ImportInput,
+        batch: ImportBatch,
         *,
         is_answered: bool = False,
     ) -> None:
         self.batch = batch
-        self.tallies = [Tally() for _ in batch.jobs]
+        self.job_progresses = [MigrationProgress() for _ in batch.jobs]
         self._session = session
         self._dry_run = options.dry_run
         self._only: Sequence[str] = getattr(options, "only", ())
@@ -103,7 +103,9 @@ class ImportReport:
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._stuck:
             name = f"an earlier line for {each.name}" if each.why == OTHERS_STAY else each.name
-            reasons.setdefault((each.file.shown, _PLAIN.get(each.why) or describe_skip(each.why)), []).append(name)
+            reasons.setdefault((each.file.shown, _EXPLANATIONS.get(each.why) or describe_skip(each.why)), []).append(
+                name
+            )
         for (file, why), names in reasons.items():
             self._session.output.warning(
                 f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {why}"
@@ -113,20 +115,23 @@ class ImportReport:
                 for text in list_cautions(plan, self._gathered.survey, self.batch.root.folder):
                     self._session.output.warning(text)
 
-    def conclude(self, failure: BaseException | None = None) -> Result[Any]:
+    def build_result(self, failure: BaseException | None = None) -> Result[Any]:
         """The result, after a success or a failure."""
-        done = sum(tally.journal is not None for tally in self.tallies)
+        done = sum(job_progress.journal is not None for job_progress in self.job_progresses)
         if failure is None:
             lines = [*self._summarize(), *self._list_next_steps()]
         else:
             lines = (
-                [f"Only {done} of {len(self.tallies)} parts of the import finished. To undo them: fw import --undo"]
+                [
+                    f"Only {done} of {len(self.job_progresses)} parts of the import finished. To undo them: fw "
+                    "import --undo"
+                ]
                 if done
                 else []
             )
-        status = FOUND if self._stuck else 0
-        text = name_program("\n".join(map(shown, lines)))
-        return Result(self._document, text=text or None, failure=failure, status=status)
+        status = EXIT_FOUND if self._stuck else 0
+        text = adapt_program_name("\n".join(map(escape_text, lines)))
+        return Result(self._build_document, text=text or None, failure=failure, status=status)
 
     def _describe_leftovers(self) -> Iterator[str]:
         for plan in self.batch.plans:
@@ -135,7 +140,9 @@ class ImportReport:
                 for each in plan.left
                 if not self._only and each.name not in self._without and not self._is_stuck(each)
             ]
-            yield from self._session.run(describe_leftovers(undecided, Layout(plan.table, self._gathered.survey.top)))
+            yield from self._session.run(
+                describe_leftovers(undecided, DotenvLayout(plan.table, self._gathered.survey.top))
+            )
 
     def _describe_new_tables(self) -> Iterator[str]:
         """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""
@@ -143,13 +150,13 @@ class ImportReport:
             target, deadline = plan.target, Deadline(self._session.options.timeout)
             is_new = plan.moves and target.file is not None and "dotenv" not in target.written
             change = self.batch.manifests.get(target.folder) if is_new else None
-            if change is not None and self._session.run(committed_at(change.path, deadline)) is not None:
+            if change is not None and self._session.run(read_committed_file(change.path, deadline)) is not None:
                 yield (
                     f"{os.path.relpath(change.path)} gets a [dotenv] table, which fw rejects before release 1.4.0; "
                     f"ask your teammates to upgrade before you commit it"
                 )
 
-    def _is_stuck(self, candidate: Candidate) -> bool:
+    def _is_stuck(self, candidate: ImportCandidate) -> bool:
         """Whether a value stays that the user expects to move."""
         if candidate.why == COMMITTED:
             return False
@@ -167,7 +174,7 @@ class ImportReport:
             if not dry_run and (loaders := list_checked_loaders(batch.plans)):
                 sentences.append(f"Checked the values for {join_names(loaders)}.")
             yield from [line] if len(line := " ".join(sentences)) <= _WIDTH else sentences
-        yield from describe_replaced(batch.jobs, self.tallies, dry_run=dry_run)
+        yield from describe_replaced(batch.jobs, self.job_progresses, dry_run=dry_run)
         if updated:
             yield (
                 f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} to suit your "
@@ -197,9 +204,9 @@ class ImportReport:
         if batch.jobs and not dry_run:
             yield ""
         if encrypted:
-            yield f"Encrypted with sops: fw import {join_arguments(encrypted[:_MOST])}"
+            yield f"Encrypted with sops: fw import {join_arguments(encrypted[:_MAX_FILES])}"
         if others and not self._only:
-            yield f"Import more files:   fw import {join_arguments(others[:_MOST])}"
+            yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
         if batch.jobs and not dry_run:
             folder = os.path.relpath(batch.root.folder)
             apps = [plan.target.folder for plan in batch.plans if plan.moves]
@@ -213,26 +220,31 @@ class ImportReport:
             yield f"Start your app:      {chain_commands(run, directory=where)}"
             yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
 
-    def _document(self) -> Migrated:
+    def _build_document(self) -> Migrated:
         files = self._gathered.files
-        changed = {path for tally in self.tallies for path in tally.changed}
-        journals = [tally.journal for tally in self.tallies if tally.journal is not None]
+        changed = {path for job_progress in self.job_progresses for path in job_progress.changed}
+        journals = [job_progress.journal for job_progress in self.job_progresses if job_progress.journal is not None]
         reasons = {(id(move.file.source), move.found.key): move.reason for move in self._moved}
-        steps = [(tally, step) for tally in self.tallies if tally.plan is not None for step in tally.plan.steps]
+        steps = [
+            (job_progress, step)
+            for job_progress in self.job_progresses
+            if job_progress.plan is not None
+            for step in job_progress.plan.steps
+        ]
         document = {
             "source": files[0].shown if len(files) == 1 else None,
             "service": self.batch.jobs[0].service if self.batch.jobs else self.batch.root.service,
             "store": self._session.store,
             "dry_run": self._dry_run,
             "treatment": "replace",
-            "undo_until": iso_of(journals[0].undo_until) if journals else None,
+            "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
             "files": [
                 {"file": file, "format": "dotenv", "outcome": "replaced" if path in changed else "kept"}
                 for path, file in {step.source.path: step.source.given for _, step in steps}.items()
             ],
             "entries": [
-                describe_step(tally, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
-                for tally, step in steps
+                describe_step(job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
+                for job_progress, step in steps
             ],
             "left": [
                 {
@@ -249,12 +261,14 @@ class ImportReport:
         return cast("Migrated", document)
 
 
-def describe_replaced(jobs: Iterable[Job], tallies: Iterable[Tally], *, dry_run: bool) -> Iterator[str]:
+def describe_replaced(
+    jobs: Iterable[MigrationJob], job_progresses: Iterable[MigrationProgress], *, dry_run: bool
+) -> Iterator[str]:
     """The sentence about stored values that were overwritten, and not just moved to another entry."""
     names = [
         step.found.key
-        for job, tally in zip(jobs, tallies, strict=True)
-        for step in (() if tally.plan is None else tally.plan.steps)
+        for job, job_progress in zip(jobs, job_progresses, strict=True)
+        for step in (() if job_progress.plan is None else job_progress.plan.steps)
         if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaces)
     ]
     if names:
@@ -262,7 +276,9 @@ def describe_replaced(jobs: Iterable[Job], tallies: Iterable[Tally], *, dry_run:
         yield f"{verb} the stored value of {join_names(names)}, for every checkout of this project."
 
 
-def describe_step(tally: Tally, step: MigrationStep, reason: str | None, *, dry_run: bool) -> dict[str, Any]:
+def describe_step(
+    job_progress: MigrationProgress, step: MigrationStep, reason: str | None, *, dry_run: bool
+) -> dict[str, Any]:
     """One of the ``entries`` of the document."""
     outcome: str = step.state if step.state != "new" or dry_run else "not-written"
     return {
@@ -270,27 +286,29 @@ def describe_step(tally: Tally, step: MigrationStep, reason: str | None, *, dry_
         "variable": step.found.key,
         "name": step.name,
         "line": step.found.line,
-        "fingerprint": step.fingerprint[:SHOWN],
+        "fingerprint": step.fingerprint[:SHOWN_DIGITS],
         "looks_like": reason,
-        "outcome": _DONE[step.state] if step.name in tally.stored and step.writes else outcome,
+        "outcome": _OUTCOMES[step.state] if step.name in job_progress.stored and step.writes else outcome,
     }
 
 
-def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[Candidate]:
+def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandidate]:
     """Secrets in comments, and in lines that a later one overrides.
 
     Args:
         is_explicit: whether the user has named the files, so that committed comments count too.
     """
     for file in plan.files:
-        source, reading = file.source, Reading("", None)
+        source, reading = file.source, LineReading("", None)
         for found in source.found:
-            for reason in filter(None, (looks_like(source, found._replace(value=other)) for other in found.others)):
-                yield Candidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
+            for reason in filter(
+                None, (find_secret_reason(source, found._replace(value=other)) for other in found.others)
+            ):
+                yield ImportCandidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
         if file.takes and not os.path.basename(file.path).endswith(".example"):
-            for line, reason in unparsed_secrets(source):
-                why = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY
-                yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, why, is_fixed=True)
+            for line, reason in find_unparsed_secrets(source):
+                why = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
+                yield ImportCandidate(file, FoundValue(f"line {line}", "?", line), reading, reason, why, is_fixed=True)
 
 
 def format_run(session: Session, folders: Iterable[str]) -> str:

@@ -24,7 +24,7 @@ from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...cli.options import CommonOptions, RehearsedOptions, flag, name_to_store, option, remaining, repeated
+from ...cli.options import CommonOptions, DryRunOptions, flag, option, parse_new_name, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal import progress as line
@@ -33,24 +33,31 @@ from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...ledger.journal import Stage
 from ...model import Ref, standard_names
-from ...model.ref import checked_name
+from ...model.ref import validate_name
 from ...project import value_files
-from ...project.folders import record_of
+from ...project.folders import plan_service_record
 from ...project.value_files import ValueFile
 from .. import runs
-from ..leftovers import unknown_drafts
-from ..migrations import Job, Migrations, refuse_interrupted
-from ..ownership import find_foreign
-from ..plan import Treatment
+from ..leftovers import list_unknown_drafts
+from ..migrations import MigrationJob, Migrator, reject_interrupted
+from ..ownership import find_entries_of_other_folders
+from ..plan import FileTreatment
 from ..reference_warnings import warn_of_sharing
-from ..runs import Which
-from ..selection import of_service
-from .choice import MigrateChoice, apply_selection, choose
-from .declare import declare_the_rest, in_project, nameable
-from .destination import Destination, destination_of
-from .readers import offer, warn_of_readers
+from ..runs import MigrationSelector
+from ..selection import limit_to_service
+from .choice import MigrateChoice, apply_selection, choose_values
+from .declare import mark_undeclarable, plan_manifest, write_initial_manifest
+from .destination import MigrationDestination, find_destination
+from .readers import offer_credential_helpers, warn_of_readers
 from .report import MigrateReport, list_names
-from .runs import ask_which, forgotten, interrupted, listed, locate_runs, reverted
+from .runs import (
+    ask_for_migration,
+    build_forget_result,
+    build_list_result,
+    build_undo_result,
+    describe_interrupted,
+    locate_runs,
+)
 
 if TYPE_CHECKING:
     from ...ledger.journal import Journal
@@ -70,7 +77,7 @@ class MigrateVerb(StrEnum):
 
 
 # besides these a verb takes the common options; all others are refused, as they would have no effect
-_TAKES: Final = {
+_OPTIONS_BY_VERB: Final = {
     MigrateVerb.RESUME: {"files", "run", "dry_run"},
     MigrateVerb.UNDO: {"files", "run", "dry_run", "force"},
     MigrateVerb.FORGET: {"files", "run", "dry_run", "force", "all"},
@@ -79,26 +86,26 @@ _TAKES: Final = {
 
 
 # Without effect if no value is taken.  `--only` and `--except` are not among them: they would limit what is undone.
-_ABOUT_TAKING: Final = ("from_env", "format", "column", "secrets", "map", "keep", "blank", "replace")
+_MIGRATE_ONLY_OPTIONS: Final = ("from_env", "format", "column", "secrets", "map", "keep", "blank", "replace")
 
 
-def _mapping(text: str) -> tuple[str, str]:
+def _parse_mapping(text: str) -> tuple[str, str]:
     variable, found, name = text.partition("=")
     if not variable or not found:
         raise ArgumentValueError("expected VARIABLE=NAME")
-    return variable, checked_name(name_to_store(name))
+    return variable, validate_name(parse_new_name(name))
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (
         ("keep", "blank", "replace"),
         ("resume", "undo", "forget", "list"),
         ("files", "run"),
     )
     IGNORED = (
-        ("resume", "all", "force", *_ABOUT_TAKING),
-        ("undo", "all", *_ABOUT_TAKING),
-        ("forget", *_ABOUT_TAKING),
+        ("resume", "all", "force", *_MIGRATE_ONLY_OPTIONS),
+        ("undo", "all", *_MIGRATE_ONLY_OPTIONS),
+        ("forget", *_MIGRATE_ONLY_OPTIONS),
         ("from_env", "format", "column"),
         ("only", "all", "secrets"),
     )
@@ -112,7 +119,10 @@ class Options(RehearsedOptions):
     all: bool = flag("--all", help="migrate every variable; with --forget, apply to every folder")
     secrets: bool = flag("--secrets", help="migrate the detected secrets without asking")
     map: tuple[tuple[str, str], ...] = repeated(
-        "--map", "VARIABLE=NAME", "also migrate this variable, and store it under NAME (repeatable)", read=_mapping
+        "--map",
+        "VARIABLE=NAME",
+        "also migrate this variable, and store it under NAME (repeatable)",
+        read=_parse_mapping,
     )
     only: tuple[str, ...] = repeated("--only", "VARIABLE", "migrate only this variable (repeatable)")
     without: tuple[str, ...] = repeated("--except", "VARIABLE", "skip this variable (repeatable)")
@@ -145,7 +155,7 @@ class Options(RehearsedOptions):
         for field in self.FIELDS:
             if field.name in common or field.name == verb or getattr(self, field.name) == field.default:
                 continue
-            if (field.name == "run") if verb is MigrateVerb.MIGRATE else field.name not in _TAKES[verb]:
+            if (field.name == "run") if verb is MigrateVerb.MIGRATE else field.name not in _OPTIONS_BY_VERB[verb]:
                 beside = "without --resume, --undo or --forget" if verb is MigrateVerb.MIGRATE else f"with --{verb}"
                 raise ArgumentValueError(f"{field.label} cannot be used {beside}", hint=f"remove {field.label}")
         if verb is MigrateVerb.FORGET and self.all and (self.files or self.run):
@@ -154,16 +164,16 @@ class Options(RehearsedOptions):
             raise ArgumentValueError("--declare needs a file and cannot be used with --from-env")
 
     @property
-    def treatment(self) -> Treatment:
+    def treatment(self) -> FileTreatment:
         if self.blank:
-            return Treatment.BLANK
-        return Treatment.REPLACE if self.replace else Treatment.KEEP
+            return FileTreatment.BLANK
+        return FileTreatment.REPLACE if self.replace else FileTreatment.KEEP
 
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     options.check()
     session.allow_protected()  # only resuming and undoing read protected values
-    migrations = Migrations(session.operations, session.another, int(time.time()))
+    migrations = Migrator(session.operations, session.open_store, int(time.time()))
     try:
         match options.verb:
             case MigrateVerb.MIGRATE:
@@ -175,70 +185,80 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
             case MigrateVerb.FORGET:
                 return _forget(session, options, migrations)
             case MigrateVerb.LIST:
-                which = Which(files=options.files, service=options.service)
-                return listed(session, which.of(session.run(migrations.journals())))
+                which = MigrationSelector(files=options.files, service=options.service)
+                return build_list_result(session, which.select(session.run(migrations.list_journals())))
     finally:
         migrations.close()
 
 
 def _migrate(
-    session: Session, options: Options, migrations: Migrations
+    session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     _warn_of_repeated_maps(session, options)
-    if _only_in_environment(options):
+    if _should_read_environment(options):
         session.output.note("No .env file found. Reading the environment instead, as with --from-env.")
         options.from_env = True
-    read = [nameable(each) if options.declare else each for each in _sources(session, options)]
-    if options.treatment is not Treatment.KEEP and session.at_terminal and not (options.dry_run or options.json):
-        read = offer(session, read)
-        if not read:
+    sources = [mark_undeclarable(each) if options.declare else each for each in _read_sources(session, options)]
+    if options.treatment is not FileTreatment.KEEP and session.at_terminal and not (options.dry_run or options.json):
+        sources = offer_credential_helpers(session, sources)
+        if not sources:
             return Result()
-    journals = session.run(migrations.journals())
-    paths = {source.path for source in read if source.path is not None}
-    heed_interrupted(session, paths, journals)
-    place = destination_of(session, options, read, journals)
-    read = [of_service(source, place.service) for source in read]
-    told = [source for source in read if not (options.declare and source.format and source.format.name == "dotenv")]
-    choice = choose(session, options, read, place, lambda: warn_of_readers(session.output, told, options.treatment))
-    if place.fallback is not None and _would_overwrite(session, options, migrations, choice, place.fallback):
-        place = place.fallback
-        choice = apply_selection(session, options, read, place, choice.selection, answered=choice.answered)
+    journals = session.run(migrations.list_journals())
+    paths = {source.path for source in sources if source.path is not None}
+    check_interrupted(session, paths, journals)
+    destination = find_destination(session, options, sources, journals)
+    sources = [limit_to_service(source, destination.service) for source in sources]
+    to_warn_about = [
+        source for source in sources if not (options.declare and source.format and source.format.name == "dotenv")
+    ]
+    choice = choose_values(
+        session,
+        options,
+        sources,
+        destination,
+        lambda: warn_of_readers(session.output, to_warn_about, options.treatment),
+    )
+    if destination.fallback is not None and _would_overwrite(
+        session, options, migrations, choice, destination.fallback
+    ):
+        destination = destination.fallback
+        choice = apply_selection(session, options, sources, destination, choice.selection, answered=choice.answered)
     chosen = choice.chosen
     given = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, given, options.treatment, choice, dry_run=options.dry_run)
     other = session.other_store
     provider = None if "://" in (other or "") else other  # a reference has no room for a place
     if not chosen:
-        report.others = declare_the_rest(session, options, place, read)
+        report.others = write_initial_manifest(session, options, destination, sources)
         return report.result()
-    project = in_project(session, options, chosen, place)
+    project = plan_manifest(session, options, chosen, destination)
     report.others = project.others
-    job = Job(
+    job = MigrationJob(
         choice.service,
         chosen,
         options.treatment,
         options.force,
-        place.apart,
+        destination.apart,
         provider,
         project.declared,
-        [*project.files, *(_on_record(session, place) if paths else ())],
+        [*project.files, *(_plan_service_record(session, destination) if paths else ())],
         options.declare,
-        place.advice,
+        destination.advice,
     )
     if job.beside:  # a manifest, or the record of the folder's service
         session.new_services.add(job.service)
-    if place.advice is not None:
-        job = _agreed(session, options, migrations, job)
+    if destination.advice is not None:
+        job = _confirm_overwriting(session, options, migrations, job)
     try:
         if options.dry_run:
-            session.run(migrations.rehearse(job, report.tally, planned=report.warn))
+            session.run(migrations.check_writable(job, report.progress, planned=report.warn))
         else:
-            with line.of_steps(session.output) as progress:
-                session.run(migrations.migrate(job, report.tally, planned=report.warn, progress=progress))
+            with line.make_step_progress(session.output) as progress:
+                session.run(migrations.migrate(job, report.progress, planned=report.warn, progress=progress))
         if project.note:
             session.output.note(project.note)
     except BaseException as error:
-        if report.tally.plan is None:
+        if report.progress.plan is None:
             raise
         return report.result(error)  # Ctrl-C too: the report must say what was written
     return report.result()
@@ -252,15 +272,15 @@ def _warn_of_repeated_maps(session: Session, options: Options) -> None:
 
 
 def _would_overwrite(
-    session: Session, options: Options, migrations: Migrations, choice: MigrateChoice, fallback: Destination
+    session: Session, options: Options, migrations: Migrator, choice: MigrateChoice, fallback: MigrationDestination
 ) -> bool:
     """Whether the shared service has other values under these names that another folder migrated; warns if so."""
     if not choice.chosen:
         return False
     if options.force and not options.dry_run:
-        session.run(migrations.hold())  # or another folder's migration could write between this check and ours
-    plan = session.run(migrations.plan(Job(choice.service, choice.chosen)))
-    foreign = find_foreign(plan, session.run(migrations.journals())) if plan.conflicts else []
+        session.run(migrations.acquire_lock())  # or another folder's migration could write between this check and ours
+    plan = session.run(migrations.plan(MigrationJob(choice.service, choice.chosen)))
+    foreign = find_entries_of_other_folders(plan, session.run(migrations.list_journals())) if plan.conflicts else []
     if foreign:
         session.output.warning(
             f"{choice.service} already has a different value for {list_names(foreign)}, so this folder uses its own "
@@ -269,7 +289,7 @@ def _would_overwrite(
     return bool(foreign)
 
 
-def _agreed(session: Session, options: Options, migrations: Migrations, job: Job) -> Job:
+def _confirm_overwriting(session: Session, options: Options, migrations: Migrator, job: MigrationJob) -> MigrationJob:
     """The same job, once the user at a terminal has agreed to replace the project's own other values."""
     others = [] if job.force else session.run(migrations.plan(job)).conflicts
     if others:
@@ -284,26 +304,26 @@ def _agreed(session: Session, options: Options, migrations: Migrations, job: Job
     return job._replace(force=session.prompts.confirm(f"{what}. Overwrite?"))
 
 
-def _on_record(session: Session, place: Destination) -> list[ManifestChange]:
+def _plan_service_record(session: Session, destination: MigrationDestination) -> list[ManifestChange]:
     """The record of the folder's service, unless the user has named one, or the manifest has it."""
-    if session.has_named_service or place.base == session.settings.service or place.project is not None:
+    if session.has_named_service or destination.base == session.settings.service or destination.project is not None:
         return []
-    record = record_of(place.folder, place.base)
+    record = plan_service_record(destination.folder, destination.base)
     return [] if record is None else [record]
 
 
-def heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
+def check_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
     """Reject files that an interrupted migration has begun to change, and warn of other interrupted ones.
 
     Raises:
         ConflictError: one is among these files.
     """
     for journal in journals:
-        if journal.unfinished and runs.places(journal).isdisjoint(paths):
-            session.output.warning(interrupted(journal))
+        if journal.unfinished and runs.list_known_paths(journal).isdisjoint(paths):
+            session.output.warning(describe_interrupted(journal))
         elif journal.unfinished:
-            refuse_interrupted(journal)
-    for at in unknown_drafts(paths, journals):
+            reject_interrupted(journal)
+    for at in list_unknown_drafts(paths, journals):
         session.output.warning(
             f"{at} may contain plaintext secrets from an interrupted migration to another store; resume it with "
             f"`--resume --store NAME`, or delete the file"
@@ -311,64 +331,68 @@ def heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journ
 
 
 def _resume(
-    session: Session, options: Options, migrations: Migrations
+    session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = _which(session, options, [one for one in session.run(migrations.journals()) if one.unfinished])
-    with line.of_steps(session.output) as progress:
+    which = _select_migrations(
+        session, options, [one for one in session.run(migrations.list_journals()) if one.unfinished]
+    )
+    with line.make_step_progress(session.output) as progress:
         if options.dry_run:
-            journal, undone = session.run(migrations.rehearse_resume(which))
+            journal, undone = session.run(migrations.dry_run_resume(which))
         else:
             journal, undone = session.run(migrations.resume(which, progress=progress))
-    return reverted(session, journal, undone, resumed=journal.stage is not Stage.UNDOING, dry_run=options.dry_run)
+    return build_undo_result(
+        session, journal, undone, resumed=journal.stage is not Stage.UNDOING, dry_run=options.dry_run
+    )
 
 
 def _undo(
-    session: Session, options: Options, migrations: Migrations
+    session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = _which(session, options, session.run(migrations.journals()))
-    with line.of_steps(session.output) as progress:
+    which = _select_migrations(session, options, session.run(migrations.list_journals()))
+    with line.make_step_progress(session.output) as progress:
         if options.dry_run:
-            journal, undone = session.run(migrations.rehearse_undo(which, force=options.force))
+            journal, undone = session.run(migrations.dry_run_undo(which, force=options.force))
         else:
             journal, undone = session.run(migrations.undo(which, force=options.force, progress=progress))
-    return reverted(session, journal, undone, resumed=False, dry_run=options.dry_run)
+    return build_undo_result(session, journal, undone, resumed=False, dry_run=options.dry_run)
 
 
 def _forget(
-    session: Session, options: Options, migrations: Migrations
+    session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = Which(service=options.service)
+    which = MigrationSelector(service=options.service)
     if not options.all:
-        which = _which(session, options, session.run(migrations.journals()))
-    act = migrations.rehearse_forget if options.dry_run else migrations.forget
-    return forgotten(session, session.run(act(which, force=options.force)), dry_run=options.dry_run)
+        which = _select_migrations(session, options, session.run(migrations.list_journals()))
+    act = migrations.dry_run_forget if options.dry_run else migrations.forget
+    return build_forget_result(session, session.run(act(which, force=options.force)), dry_run=options.dry_run)
 
 
-def _which(session: Session, options: Options, journals: Sequence[Journal[FileNote]]) -> Which:
+def _select_migrations(session: Session, options: Options, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
-    folder = None if options.files or options.run else runs.here()
-    which = locate_runs(Which(options.run, options.files, folder, options.service), journals)
+    folder = None if options.files or options.run else runs.get_real_cwd()
+    which = locate_runs(MigrationSelector(options.run, options.files, folder, options.service), journals)
     if options.verb is MigrateVerb.FORGET:
         which = which._replace(around=frozenset())
-    if folder is None or which.of(journals) or not session.at_terminal or options.json:
+    if folder is None or which.select(journals) or not session.at_terminal or options.json:
         return which
-    others = which._replace(folder=None).of(journals)
-    return which._replace(folder=None, run=ask_which(session, others)) if others else which
+    others = which._replace(folder=None).select(journals)
+    return which._replace(folder=None, run=ask_for_migration(session, others)) if others else which
 
 
-def _only_in_environment(options: Options) -> bool:
+def _should_read_environment(options: Options) -> bool:
     """Whether nothing was chosen, and the standard variables are set but in no file."""
-    chosen = options._given - {field.name for field in RehearsedOptions.FIELDS} - {"keep", "force"}
+    chosen = options._given - {field.name for field in DryRunOptions.FIELDS} - {"keep", "force"}
     return not (chosen or os.path.lexists(".env")) and any(map(os.environ.get, standard_names.NAME_OF_VARIABLE))
 
 
-def _sources(session: Session, options: Options) -> list[ValueFile]:
+def _read_sources(session: Session, options: Options) -> list[ValueFile]:
     if not options.from_env:
         deadline = Deadline(options.timeout)
         found: dict[str, ValueFile] = {}
         for number, file in enumerate(options.files or (".env",)):
             password = partial(read_password, session)
-            one = session.run(value_files.read(file, options.format, deadline, password, options.column))
+            one = session.run(value_files.read_value_file(file, options.format, deadline, password, options.column))
             found.setdefault(one.path or str(number), _decrypt(session, options, one) if one.is_encrypted else one)
         return list(found.values())
     if options.files:
@@ -390,6 +414,6 @@ def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile
     if options.declare:  # the manifest's draft could quote a decrypted setting
         session.output.warning(f"{source.given} is encrypted with sops, and --declare does not decrypt it; {hint}")
         return source
-    if options.treatment is not Treatment.KEEP:
+    if options.treatment is not FileTreatment.KEEP:
         raise ArgumentValueError(f"cannot remove values from {source.given}: it is encrypted with sops", hint=hint)
     return session.run(decrypt_file(source, options.timeout, at_terminal=session.at_terminal)).source

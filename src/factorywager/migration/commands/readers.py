@@ -7,8 +7,8 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...cli.output import shown
-from ..plan import Treatment
+from ...cli.output import escape_text
+from ..plan import FileTreatment
 
 if TYPE_CHECKING:
     from ...cli.output import Output
@@ -27,7 +27,7 @@ _TOOLS: Final = {
 }
 
 
-def tool_of(source: ValueFile) -> str | None:
+def find_helper_tool(source: ValueFile) -> str | None:
     """The tool that reads a file, if it can ask the store instead of this very file."""
     from ...model.home import user_home
     from ...tools.integrations.files import tool_paths
@@ -36,7 +36,7 @@ def tool_of(source: ValueFile) -> str | None:
     return tool if tool is not None and user_home() is not None and source.path in tool_paths(tool) else None
 
 
-def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
+def offer_credential_helpers(session: Session, read: list[ValueFile]) -> list[ValueFile]:
     """Ask about each tool whose file is among these, and set up those that the user wants; returns the other files.
 
     Raises:
@@ -44,34 +44,37 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
     """
     left = []
     for source in read:
-        tool = tool_of(source)
+        tool = find_helper_tool(source)
         question = (
             f"{tool} can use fw as a credential helper. Set that up instead of writing references to {source.given}?"
         )
         if tool is None or not session.prompts.confirm(question):
             left.append(source)
             continue
-        from ...tools.commands.integrate import accepting, asked
+        from ...tools.commands.integrate import describe_verifications, make_unverified_prompt
         from ...tools.integrations.integrations import Integrations
 
         integrations = Integrations(
-            session.operations, int(time.time()), store=session.other_store, accept=accepting(session, tool)
+            session.operations,
+            int(time.time()),
+            store=session.other_store,
+            accept=make_unverified_prompt(session, tool),
         )
         outcome = session.run(integrations.integrate(tool, ()))
         for changed in outcome.files:
             for line in (changed.path, *changed.difference()):
-                session.output.note(shown(line))
+                session.output.note(escape_text(line))
         session.output.note(f"{tool} now gets its credentials from the store. To undo: fw integrate {tool} --undo")
-        for line in asked(tool, outcome):
+        for line in describe_verifications(tool, outcome):
             session.output.note(line)
         if outcome.advice:
-            session.output.note(shown(outcome.advice))
+            session.output.note(escape_text(outcome.advice))
         for warning in outcome.warnings:
-            session.output.warning(shown(warning))
+            session.output.warning(escape_text(warning))
     return left
 
 
-class _Readers(NamedTuple):
+class _ReaderWarnings(NamedTuple):
     """The warnings for one format: what its readers do with a reference, and with an empty value."""
 
     reference: str
@@ -79,82 +82,88 @@ class _Readers(NamedTuple):
 
 
 _LOGIN: Final = "log in again, or use --keep"
-_READERS: Final = {
-    "git-credentials": _Readers(
+_WARNINGS: Final = {
+    "git-credentials": _ReaderWarnings(
         "git will send the reference as the password, and delete the line when the server rejects it",
         "git will send an empty password, and delete the line when the server rejects it",
     ),
-    "netrc": _Readers(
+    "netrc": _ReaderWarnings(
         "curl, git and other tools that read .netrc will send the reference as the password",
         "curl, git and other tools that read .netrc will send an empty password",
     ),
-    "docker": _Readers(
+    "docker": _ReaderWarnings(
         f"docker will send the reference as the password ({_LOGIN})", f"docker will find no password ({_LOGIN})"
     ),
-    "npmrc": _Readers("npm will send the reference as the token", "npm will find no token"),
-    "pypirc": _Readers("twine will send the reference as the password", "twine will prompt for the password"),
-    "aws": _Readers("AWS tools will use the reference as the key, so requests will fail", "AWS tools will find no key"),
-    "pgpass": _Readers(
+    "npmrc": _ReaderWarnings("npm will send the reference as the token", "npm will find no token"),
+    "pypirc": _ReaderWarnings("twine will send the reference as the password", "twine will prompt for the password"),
+    "aws": _ReaderWarnings(
+        "AWS tools will use the reference as the key, so requests will fail", "AWS tools will find no key"
+    ),
+    "pgpass": _ReaderWarnings(
         "psql and other clients will send the reference as the password", "psql and other clients will find no password"
     ),
-    "pg-service": _Readers(
+    "pg-service": _ReaderWarnings(
         "psql and other clients will send the reference as the password", "psql and other clients will find no password"
     ),
-    "mysql": _Readers("MySQL clients will send the reference as the password", "MySQL clients will send no password"),
-    "kube": _Readers(
+    "mysql": _ReaderWarnings(
+        "MySQL clients will send the reference as the password", "MySQL clients will send no password"
+    ),
+    "kube": _ReaderWarnings(
         "kubectl cannot resolve references, so authentication will fail", "kubectl will find no credentials"
     ),
-    "cargo": _Readers("cargo will send the reference as the token", "cargo will find no token"),
-    "gh": _Readers("gh will send the reference as the token", f"gh will find no token ({_LOGIN})"),
-    "bundler": _Readers("Bundler will send the reference as the credentials", "Bundler will find no credentials"),
-    "keyring": _Readers(
+    "cargo": _ReaderWarnings("cargo will send the reference as the token", "cargo will find no token"),
+    "gh": _ReaderWarnings("gh will send the reference as the token", f"gh will find no token ({_LOGIN})"),
+    "bundler": _ReaderWarnings(
+        "Bundler will send the reference as the credentials", "Bundler will find no credentials"
+    ),
+    "keyring": _ReaderWarnings(
         "python-keyring will return the reference as the password, unless you set "
         "PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring",
         "python-keyring will return an empty password",
     ),
-    "pip": _Readers("pip will use the reference as the URL or password", "pip will find no index URL"),
-    "dotenv": _Readers(
+    "pip": _ReaderWarnings("pip will use the reference as the URL or password", "pip will find no index URL"),
+    "dotenv": _ReaderWarnings(
         "without `fw run`, docker compose, Node, Bun and python-dotenv will read the reference as the value",
     ),
-    "shell": _Readers(
+    "shell": _ReaderWarnings(
         "commands will get the reference as the value unless you start them with `fw run`; to look the secret up in "
         'the script, write NAME="$(fw get SECRET)"',
         "commands started from this shell will get an empty value",
     ),
-    "fish": _Readers(
+    "fish": _ReaderWarnings(
         "commands will get the reference as the value unless you start them with `fw run`",
         "commands started from this shell will get an empty value",
     ),
 }
-_OTHERS: Final = _Readers("tools that read this file will get the reference instead of the value")
+_DEFAULT_WARNINGS: Final = _ReaderWarnings("tools that read this file will get the reference instead of the value")
 
 
-def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Treatment) -> None:
+def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: FileTreatment) -> None:
     """Warn of the reactions of the files' programs, before the files are changed."""
-    if treatment is Treatment.KEEP:
+    if treatment is FileTreatment.KEEP:
         return
     for source in sources:
         if source.format is not None and source.path is not None:
-            readers = _READERS.get(source.format.name, _OTHERS)
-            what = readers.reference if treatment is Treatment.REPLACE else readers.blank
+            readers = _WARNINGS.get(source.format.name, _DEFAULT_WARNINGS)
+            what = readers.reference if treatment is FileTreatment.REPLACE else readers.blank
             if what is not None:
-                tool = tool_of(source)
+                tool = find_helper_tool(source)
                 instead = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
                 output.warning(f"{source.given}: {what}{instead}")
-            if source.format.name == "shell" and treatment is Treatment.REPLACE:
+            if source.format.name == "shell" and treatment is FileTreatment.REPLACE:
                 _warn_of_mentions(output, source.path, source.given or "")
 
 
 def _warn_of_mentions(output: Output, path: str, given: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
     from ...model.home import user_home
-    from ...transports.repositories import top_of
+    from ...transports.repositories import find_worktree_root
     from ..importing.cautions import describe_mentions
-    from ..importing.readers import Survey
+    from ..importing.readers import RepositorySurvey
 
     folder, name = os.path.split(path)
-    top = top_of(folder) or (folder if name == ".envrc" else None)
-    if top not in (None, user_home()) and (mentions := Survey(top or folder).find_mentions(path)):
+    top = find_worktree_root(folder) or (folder if name == ".envrc" else None)
+    if top not in (None, user_home()) and (mentions := RepositorySurvey(top or folder).find_mentions(path)):
         output.warning(
             f"{describe_mentions(mentions)} {given} directly, and will get the references even under `fw run`; "
             f"take the secrets from the environment there instead"

@@ -8,39 +8,39 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import iso_of
-from ...cli.statuses import FOUND
+from ...cli.spans import format_iso_seconds
+from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
-from ...ledger.fingerprints import SHOWN
+from ...ledger.fingerprints import SHOWN_DIGITS
 from ...model.shell import quote_argument
 from ...project import current
-from ...project.folders import own_services
+from ...project.folders import list_current_services
 from ...project.location import may_have_project
-from ...transports.git import committed_at
-from ..plan import Treatment
-from ..runs import here, is_of
-from ..selection import looks_like, sources_of
-from ..transaction import Tally
+from ...transports.git import read_committed_file
+from ..plan import FileTreatment
+from ..runs import belongs_to_folder, get_real_cwd
+from ..selection import find_secret_reason, list_sources
+from ..transaction import MigrationProgress
 from .labels import describe_kind, describe_skip
 from .readers import warn_of_readers
-from .starts import Starting
+from .starts import StartAdvice
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...ledger.journal import Journal
     from ..notes import FileNote
     from ..plan import MigrationPlan, MigrationStep
-    from ..selection import Proposal
+    from ..selection import SkippedValue
     from .choice import MigrateChoice
     from .documents import Migrated
 
-_DONE: Final = {"new": "migrated", "conflict": "replaced"}
-_FILE_DONE: Final = {Treatment.BLANK: "blanked", Treatment.REPLACE: "replaced"}
+_OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
+_FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}
 
 _UNREMARKABLE: Final = ("configuration", "empty", "not taken", "--except")
 _REFERENCES: Final = ("is already a reference", "are already references")
-_MOST: Final = 8  # names in one note
+_MAX_NAMES: Final = 8  # names in one note
 
 
 class MigrateReport:
@@ -59,7 +59,7 @@ class MigrateReport:
         self,
         session: Session,
         given: Sequence[str] | None,
-        treatment: Treatment,
+        treatment: FileTreatment,
         choice: MigrateChoice,
         *,
         dry_run: bool,
@@ -67,11 +67,11 @@ class MigrateReport:
         self._session = session
         self._given = given
         self._treatment = treatment
-        self._sources = sources_of(choice.chosen)
+        self._sources = list_sources(choice.chosen)
         self._choice = choice
         self._left = choice.left
         self._dry_run = dry_run
-        self.tally = Tally()
+        self.progress = MigrationProgress()
         self.others: Sequence[str] = ()
 
     def warn(self, plan: MigrationPlan) -> None:
@@ -88,37 +88,43 @@ class MigrateReport:
             skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
             if skipped:
                 output.note(f"Skipped {list_names(skipped)}: {why}.")
-        for note in self._left_values():
+        for note in self._describe_skipped():
             output.note(note)
         if not self._choice.answered:
             warn_of_readers(output, plan.references, self._treatment)
 
     def result(self, failure: BaseException | None = None) -> Result[Any]:
         """The report, after a success or a failure."""
-        steps = () if self.tally.plan is None else self.tally.plan.steps
+        steps = () if self.progress.plan is None else self.progress.plan.steps
         notes: list[str] = []
         if not steps:
             notes = [
-                *([f"{_several(self._choice.references, *_REFERENCES)}."] if self._choice.references else []),
-                *self._left_values(),
-                self._nothing(),
+                *([f"{_format_names_with(self._choice.references, *_REFERENCES)}."] if self._choice.references else []),
+                *self._describe_skipped(),
+                self._describe_no_migration(),
                 *(f"To move the secrets in {file}, run `fw import {quote_argument(file)}`." for file in self.others),
             ]
         elif failure is None and not self._dry_run:
-            notes = list(self._afterwards())
-        table = self._table(steps) if steps else None
-        return Result(lambda: self._document(steps), table=table, note=notes, failure=failure, status=self._status())
+            notes = list(self._list_final_notes())
+        table = self._build_table(steps) if steps else None
+        return Result(
+            lambda: self._build_document(steps),
+            table=table,
+            note=notes,
+            failure=failure,
+            status=self._find_exit_status(),
+        )
 
     # --- internals ----------------------------------------------------------------------------
 
-    def _left_values(self) -> Iterator[str]:
+    def _describe_skipped(self) -> Iterator[str]:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""
         choice = self._choice
-        secrets = list(dict.fromkeys(one.found.key for one in self._left if _is_takeable(one)))
+        secrets = list(dict.fromkeys(one.found.key for one in self._left if _is_selectable(one)))
         if secrets and choice.limited:
             advice = " Use --secrets to migrate every detected secret." if self._given is None else ""
             look = ("looks like a secret but was", "look like secrets but were")
-            yield f"{_several(secrets, *look)} not selected.{advice}"
+            yield f"{_format_names_with(secrets, *look)} not selected.{advice}"
         why: dict[str, list[str]] = {}
         going = {one.found.key for one in choice.chosen}  # `warn` has reported these
         for one in self._left:
@@ -132,26 +138,26 @@ class MigrateReport:
         for reason, keys in why.items():
             yield f"Skipped {list_names(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
 
-    def _nothing(self) -> str:
-        if self._status():
+    def _describe_no_migration(self) -> str:
+        if self._find_exit_status():
             return "Nothing was migrated."
         if self._choice.references and not any(one.reason or one.why == OTHERS_STAY for one in self._left):
             return "Nothing to migrate: every secret is already a reference."
         return "Nothing to migrate."
 
-    def _status(self) -> int:
-        """`FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
+    def _find_exit_status(self) -> int:
+        """`EXIT_FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
         choice = self._choice
         if any(one.fixed and one.found.key in choice.named for one in self._left):
-            return FOUND
+            return EXIT_FOUND
         if choice.limited:
             return 0
         stays = (one for one in self._left if one.reason and one.why != "--except")
-        return FOUND if any(one.fixed or not choice.answered for one in stays) else 0
+        return EXIT_FOUND if any(one.fixed or not choice.answered for one in stays) else 0
 
-    def _afterwards(self) -> Iterator[str]:
+    def _list_final_notes(self) -> Iterator[str]:
         """Notes on the new state of the files, on the programs that read them, and on undoing."""
-        plan, journal = self.tally.plan, self.tally.journal
+        plan, journal = self.progress.plan, self.progress.journal
         if plan is not None and plan.moves:
             if self._given is None:
                 yield (
@@ -159,8 +165,8 @@ class MigrateReport:
                     "shell profile."
                 )
             for source in self._sources:
-                sealed = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
-                if source.given is not None and source.path not in self.tally.changed and not sealed:
+                encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
+                if source.given is not None and source.path not in self.progress.changed and not encrypted:
                     deletion = "Delete those lines once your tools read from the store."
                     advice = (
                         deletion
@@ -168,34 +174,34 @@ class MigrateReport:
                         else "Anyone who can read the file can see them."
                     )
                     yield f"{source.given} still contains the values in plaintext. {advice}"
-            changed = [source.given or "" for source in self._sources if source.path in self.tally.changed]
+            changed = [source.given or "" for source in self._sources if source.path in self.progress.changed]
             if changed:
                 yield from self._describe_change(plan, ", ".join(changed))
-            yield from self._in_git(plan)
-            for starting in self._starting:
-                yield from starting.notes()
-            if self._choice.service not in self._own_services() and not any(each.folder for each in self._starting):
+            yield from self._describe_git_history(plan)
+            for start_advice in self._start_advice:
+                yield from start_advice.notes()
+            if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
                 yield (f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE.")
-            named = plan is not None and plan.provider and plan.rewrites and not may_have_project(here())
+            named = plan is not None and plan.provider and plan.rewrites and not may_have_project(get_real_cwd())
             if self._session.other_store is not None and not named:  # a manifest names no store
                 yield (f"To use these secrets, pass `--store {self._session.other_store}` or set FACTORYWAGER_STORE.")
         if self.others:
             yield f"Found more secrets in {', '.join(self.others)}. To move them, run `fw import FILE`."
         if plan is not None and not plan.moves:
             yield "Nothing was changed: every value is empty or already a reference."
-        if journal is None and not self.tally.stored and plan is not None and plan.moves and self._given is not None:
+        if journal is None and not self.progress.stored and plan is not None and plan.moves and self._given is not None:
             yield "Nothing was changed: every value is already in the store."
         if journal is not None:
             until = time.strftime("%Y-%m-%d", time.localtime(journal.undo_until))
             forget = "" if self._session.command == "import" else " (--forget deletes the backup)"
-            yield f"Undo until {until} with `{self._back(journal)}`{forget}."
+            yield f"Undo until {until} with `{self._format_undo_command(journal)}`{forget}."
 
-    def _in_git(self, plan: MigrationPlan) -> Iterator[str]:
+    def _describe_git_history(self, plan: MigrationPlan) -> Iterator[str]:
         """A note on changed files that the last commit has with one of these values."""
         found = []
         for source in self._sources:
-            if source.path is not None and source.path in self.tally.changed:
-                committed = self._session.run(committed_at(source.path, Deadline(self._session.options.timeout)))
+            if source.path is not None and source.path in self.progress.changed:
+                committed = self._session.run(read_committed_file(source.path, Deadline(self._session.options.timeout)))
                 values = (step.found.value for step in plan.moves.values() if step.source is source)
                 if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
                     found.append(source.given or "")
@@ -210,45 +216,45 @@ class MigrateReport:
         session = self._session
         if session.has_named_service:
             return (session.service,)
-        own = own_services(lambda: current.project_of(session, session.settings.profiles))
+        own = list_current_services(lambda: current.load_project(session, session.settings.profiles))
         return own or (session.settings.service,)
 
     def _describe_change(self, plan: MigrationPlan, files: str) -> tuple[str, str]:
         """What happened to the changed files, and how to get the values now."""
-        if self._treatment is Treatment.BLANK:
-            return f"Removed the values from {files}.", self._reader()
+        if self._treatment is FileTreatment.BLANK:
+            return f"Removed the values from {files}.", self._advise_on_blanks()
         references = "references (fw://…)" if plan.references else "commented-out references"
-        return f"Replaced the secrets in {files} with {references}.", self._follower()
+        return f"Replaced the secrets in {files} with {references}.", self._advise_on_references()
 
     @cached_property
-    def _starting(self) -> Sequence[Starting]:
+    def _start_advice(self) -> Sequence[StartAdvice]:
         """The ways to start the programs that read the changed files of variables."""
-        plan = self.tally.plan
+        plan = self.progress.plan
         changed = [
             source
             for source in self._sources
-            if source.format is not None and source.format.name == "dotenv" and source.path in self.tally.changed
+            if source.format is not None and source.format.name == "dotenv" and source.path in self.progress.changed
         ]
-        return [Starting.of(self._session, source, plan) for source in changed if plan is not None]
+        return [StartAdvice.of(self._session, source, plan) for source in changed if plan is not None]
 
-    def _follower(self) -> str:
+    def _advise_on_references(self) -> str:
         """The command that follows the references in the files, as a sentence."""
-        if self._starting:
-            return self._starting[0].command()
+        if self._start_advice:
+            return self._start_advice[0].command()
         if any(source.format is not None and source.format.name in ("shell", "fish") for source in self._sources):
             return "Open a new shell, then start your app with `fw run -- COMMAND`."
         return "Only `fw get` and HybridConfig resolve these references."
 
-    def _reader(self) -> str:
+    def _advise_on_blanks(self) -> str:
         """The command that reads the store in the place of an empty value, as a sentence."""
-        if not self._starting:
+        if not self._start_advice:
             return "Tools that used them must now read from the store."
-        first = self._starting[0]
+        first = self._start_advice[0]
         return first.command() if first.has_project else f"Run `fw init` first. {first.command()}"
 
-    def _back(self, journal: Journal[FileNote]) -> str:
+    def _format_undo_command(self, journal: Journal[FileNote]) -> str:
         """The command that takes a migration back, from here."""
-        is_here = is_of(journal, here())
+        is_here = belongs_to_folder(journal, get_real_cwd())
         words = ["fw import --undo" if self._session.command == "import" and is_here else "fw migrate --undo"]
         if not is_here:
             words.append(f"--run {journal.identity[-8:]}")
@@ -258,14 +264,14 @@ class MigrateReport:
             words.append(f"--store {quote_argument(self._session.options.store)}")
         return " ".join(words)
 
-    def _outcome(self, step: MigrationStep) -> str:
-        if step.name in self.tally.stored and step.writes:
-            return _DONE[step.state]
+    def _find_outcome(self, step: MigrationStep) -> str:
+        if step.name in self.progress.stored and step.writes:
+            return _OUTCOMES[step.state]
         if step.state != "new":
             return step.state
         return "new" if self._dry_run else "not-written"
 
-    def _document(self, steps: Sequence[MigrationStep]) -> Migrated:
+    def _build_document(self, steps: Sequence[MigrationStep]) -> Migrated:
         files = [source for source in self._sources if source.given is not None]
         document = {
             "source": files[0].given if len(files) == 1 else self._only_given(),
@@ -273,12 +279,14 @@ class MigrateReport:
             "store": self._session.store,
             "dry_run": self._dry_run,
             "treatment": str(self._treatment),
-            "undo_until": None if self.tally.journal is None else iso_of(self.tally.journal.undo_until),
+            "undo_until": None
+            if self.progress.journal is None
+            else format_iso_seconds(self.progress.journal.undo_until),
             "files": [
                 {
                     "file": source.given,
                     "format": None if source.format is None else source.format.name.partition(":")[0],
-                    "outcome": _FILE_DONE[self._treatment] if source.path in self.tally.changed else "kept",
+                    "outcome": _FILE_OUTCOMES[self._treatment] if source.path in self.progress.changed else "kept",
                 }
                 for source in files
             ],
@@ -288,9 +296,9 @@ class MigrateReport:
                     "variable": step.found.key,
                     "name": step.name,
                     "line": step.found.line,
-                    "fingerprint": step.fingerprint[:SHOWN],
-                    "looks_like": looks_like(step.source, step.found),
-                    "outcome": self._outcome(step),
+                    "fingerprint": step.fingerprint[:SHOWN_DIGITS],
+                    "looks_like": find_secret_reason(step.source, step.found),
+                    "outcome": self._find_outcome(step),
                 }
                 for step in steps
             ],
@@ -304,41 +312,41 @@ class MigrateReport:
                 }
                 for one in self._left
             ],
-            "starts": [each for starting in self._starting for each in starting.document()],
+            "starts": [each for start_advice in self._start_advice for each in start_advice.document()],
         }
         return cast("Migrated", document)
 
     def _only_given(self) -> str | None:
         return self._given[0] if self._given is not None and len(self._given) == 1 else None
 
-    def _table(self, steps: Sequence[MigrationStep]) -> Table:
+    def _build_table(self, steps: Sequence[MigrationStep]) -> Table:
         columns = {"VARIABLE": [step.found.key for step in steps], "SECRET": [step.name for step in steps]}
         if len(self._sources) > 1:
             columns = {"FILE": [step.source.given or "-" for step in steps]} | columns
         if self._dry_run:
-            columns["LOOKS LIKE"] = [_kind(step) for step in steps]
-            columns["FINGERPRINT"] = [step.fingerprint[:SHOWN] for step in steps]
-        columns["OUTCOME"] = [self._outcome(step) for step in steps]
+            columns["LOOKS LIKE"] = [_describe_step_kind(step) for step in steps]
+            columns["FINGERPRINT"] = [step.fingerprint[:SHOWN_DIGITS] for step in steps]
+        columns["OUTCOME"] = [self._find_outcome(step) for step in steps]
         return Table(list(columns), list(zip(*columns.values(), strict=True)), spare=("FINGERPRINT",))
 
 
-def _is_takeable(one: Proposal) -> bool:
+def _is_selectable(one: SkippedValue) -> bool:
     """Whether this looks like a secret that an option would take."""
     return one.reason is not None and not one.fixed and one.why != "--except"
 
 
-def _kind(step: MigrationStep) -> str:
+def _describe_step_kind(step: MigrationStep) -> str:
     if step.state in ("empty", "reference"):
         return "-"
-    return describe_kind(looks_like(step.source, step.found))
+    return describe_kind(find_secret_reason(step.source, step.found))
 
 
 def list_names(keys: Sequence[str]) -> str:
     """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
-    if len(keys) <= _MOST:
+    if len(keys) <= _MAX_NAMES:
         return ", ".join(keys)
-    return f"{', '.join(keys[:_MOST])} and {len(keys) - _MOST} more"
+    return f"{', '.join(keys[:_MAX_NAMES])} and {len(keys) - _MAX_NAMES} more"
 
 
-def _several(keys: Sequence[str], one: str, many: str) -> str:
+def _format_names_with(keys: Sequence[str], one: str, many: str) -> str:
     return f"{list_names(keys)} {one if len(keys) == 1 else many}"

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import iso_of
+from ...cli.spans import format_iso_seconds
 from ...errors import NotFoundError
 from ...ledger.journal import Stage
 from ..checkout import find_checkout
-from ..leftovers import remaining_drafts
+from ..leftovers import list_remaining_drafts
 from ..moves import find_moves, select_own
-from ..runs import Which, here
+from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -24,34 +24,34 @@ if TYPE_CHECKING:
 _STATES: Final = {Stage.DONE: "done", Stage.ACTING: "interrupted", Stage.UNDOING: "undoing interrupted"}
 
 
-def short(journal: Journal[FileNote]) -> str:
+def format_short_id(journal: Journal[FileNote]) -> str:
     """The id as people type it."""
     return journal.identity[-8:]
 
 
-def listed(session: Session, journals: Sequence[Journal[FileNote]]) -> Result[Any]:
+def build_list_result(session: Session, journals: Sequence[Journal[FileNote]]) -> Result[Any]:
     """The report of `--list`."""
-    found = [_run(journal) for journal in journals]
+    found = [_describe_run(journal) for journal in journals]
     document = {"store": session.store, "migrations": found}
     return Result(
         lambda: cast("MigrationRuns", document),
-        table=_table(journals) if journals else None,
+        table=_build_table(journals) if journals else None,
         note=() if journals else "No migrations to undo or resume.",
     )
 
 
-def locate_runs(which: Which, journals: Sequence[Journal[FileNote]]) -> Which:
+def locate_runs(which: MigrationSelector, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
     """The same selection, which also finds the migrations of the project around this folder, wherever it was then."""
     if not journals:
         return which
-    checkout = find_checkout(here())
+    checkout = find_checkout(get_real_cwd())
     which = which._replace(moves=find_moves(journals, checkout))
     return which._replace(
-        around=frozenset(one.identity for one in select_own(which.locate(journals), checkout, here()))
+        around=frozenset(one.identity for one in select_own(which.locate(journals), checkout, get_real_cwd()))
     )
 
 
-def ask_which(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
+def ask_for_migration(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
     """Show these migrations, and ask for an id.
 
     Raises:
@@ -59,7 +59,7 @@ def ask_which(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
     """
     note = session.output.note
     note("No migration found for this folder. Migrations in other folders:")
-    for row in _table(journals).rows:
+    for row in _build_table(journals).rows:
         note("  " + "  ".join(row))
     answer = session.prompts.line("Enter the ID of a migration, or none", "none").strip()
     if answer == "none":
@@ -67,7 +67,7 @@ def ask_which(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
     return answer
 
 
-def reverted(
+def build_undo_result(
     session: Session, journal: Journal[FileNote], undone: Sequence[UndoneItem], *, resumed: bool, dry_run: bool
 ) -> Result[Any]:
     """Build the report of `--undo` or `--resume`, or of their dry run."""
@@ -81,16 +81,16 @@ def reverted(
         "files": [file.given for file in journal.items],
         "undone": [one._asdict() for one in undone],
     }
-    began = iso_of(journal.begun)
-    notes = [f"{'Would undo' if dry_run else 'Undid'} migration {short(journal)} from {began}."]
+    began = format_iso_seconds(journal.begun)
+    notes = [f"{'Would undo' if dry_run else 'Undid'} migration {format_short_id(journal)} from {began}."]
     if resumed:
         count = sum(len(file.entries) for file in journal.items)
         values = f"{count} value{'' if count == 1 else 's'}"
         files = ", ".join(file.title for file in journal.items)
         notes = [
-            f"Would resume migration {short(journal)} of {files} ({values})."
+            f"Would resume migration {format_short_id(journal)} of {files} ({values})."
             if dry_run
-            else f"Finished migration {short(journal)} of {files} ({values} stored)."
+            else f"Finished migration {format_short_id(journal)} of {files} ({values} stored)."
         ]
     notes += [_explain_kept(one) for one in undone if one.reason is not None]
     if journal.items[0].moved and any(one.what == "entry" and one.outcome == "removed" for one in undone):
@@ -108,7 +108,7 @@ def _explain_kept(item: UndoneItem) -> str:
     return f"Kept {item.name}: its value changed after the migration, and the file has the old value."
 
 
-def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:
+def build_forget_result(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:
     """Build the report of `--forget`, or of its dry run."""
     count = len(journals)
     document = {
@@ -122,46 +122,55 @@ def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_ru
     note = f"Would delete the {backups}." if dry_run else f"Deleted the {backups}. {they} can no longer be undone."
     return Result(
         lambda: cast("Forgotten", document),
-        table=_table(journals) if journals and dry_run else None,
+        table=_build_table(journals) if journals and dry_run else None,
         note=note if count else "No migrations to forget.",
     )
 
 
-def interrupted(journal: Journal[FileNote]) -> str:
+def describe_interrupted(journal: Journal[FileNote]) -> str:
     """A warning about a migration that was interrupted, and about the drafts it left."""
     files = ", ".join(file.path or file.title for file in journal.items)
-    left = remaining_drafts(journal)
+    left = list_remaining_drafts(journal)
     beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
     return (
         f"a migration of {files} was interrupted{beside}; finish it with `fw migrate --resume --run "
-        f"{short(journal)}`, or undo it with `fw migrate --undo --run {short(journal)}`"
+        f"{format_short_id(journal)}`, or undo it with `fw migrate --undo --run {format_short_id(journal)}`"
     )
 
 
-def _table(journals: Sequence[Journal[FileNote]]) -> Table:
+def _build_table(journals: Sequence[Journal[FileNote]]) -> Table:
     rows = []
     for journal in journals:
         files = ", ".join(file.path or file.title for file in journal.items)
-        names = _names(journal)
+        names = _list_entry_names(journal)
         state = _STATES[journal.stage]
-        rows.append((short(journal), iso_of(journal.begun), files, journal.items[0].service, str(len(names)), state))
+        rows.append(
+            (
+                format_short_id(journal),
+                format_iso_seconds(journal.begun),
+                files,
+                journal.items[0].service,
+                str(len(names)),
+                state,
+            )
+        )
     return Table(("ID", "WHEN", "FILES", "SERVICE", "SECRETS", "STATE"), rows)
 
 
-def _run(journal: Journal[FileNote]) -> MigrationRun:
+def _describe_run(journal: Journal[FileNote]) -> MigrationRun:
     run = {
         "run": journal.identity,
-        "begun": iso_of(journal.begun),
-        "undo_until": iso_of(journal.undo_until),
+        "begun": format_iso_seconds(journal.begun),
+        "undo_until": format_iso_seconds(journal.undo_until),
         "state": _STATES[journal.stage],
         "service": journal.items[0].service,
         "treatment": str(journal.items[0].treatment),
         "files": [file.path for file in journal.items],
-        "entries": _names(journal),
-        "left_over": remaining_drafts(journal) if journal.unfinished else [],
+        "entries": _list_entry_names(journal),
+        "left_over": list_remaining_drafts(journal) if journal.unfinished else [],
     }
     return cast("MigrationRun", run)
 
 
-def _names(journal: Journal[FileNote]) -> list[str]:
+def _list_entry_names(journal: Journal[FileNote]) -> list[str]:
     return list(dict.fromkeys(entry.name for file in journal.items for entry in file.entries))

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.shell import quote_argument
 from ...project import current
-from ...project.dotenv.file_names import profile_of
-from ..plan import Treatment
-from ..starting.edits import Edit, find_edits
-from ..starting.files import SERVED
+from ...project.dotenv.file_names import parse_profile
+from ..plan import FileTreatment
+from ..starting.edits import SuggestedEdit, find_edits
+from ..starting.files import SERVED_FILE
 from ..starts import find_start_command
 
 if TYPE_CHECKING:
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from ..plan import MigrationPlan
     from .documents import StartToChange
 
-_ALONE: Final = ".dev.vars"  # see `project.needs.wrangler`
+_WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
 _USUAL: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")  # the files that programs read by default
-_MOST: Final = 5  # lines that are shown; --json has all of them
+_MAX_LINES: Final = 5  # lines that are shown; --json has all of them
 
 
-class Starting(NamedTuple):
+class StartAdvice(NamedTuple):
     """How to start programs so that they get the migrated values.
 
     Attributes:
@@ -44,30 +44,30 @@ class Starting(NamedTuple):
     folder: str
     run: str
     start: str | None
-    edits: Sequence[Edit]
+    edits: Sequence[SuggestedEdit]
     undeclared: Sequence[str] | None
     alone: str | None = None
 
     @classmethod
-    def of(cls, session: Session, source: ValueFile, plan: MigrationPlan) -> Starting:
+    def of(cls, session: Session, source: ValueFile, plan: MigrationPlan) -> StartAdvice:
         """The advice for a `.env` file that was changed."""
         path = os.path.abspath(source.given or "")  # the path that programs use: it may be a link
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
         folder, file = os.path.split(path)
-        undeclared = _undeclared(session, folder, variables)
+        undeclared = _list_undeclared(session, folder, variables)
         words = ["run"]
-        if undeclared is not None and (profile := profile_of(file)) is not None:
+        if undeclared is not None and (profile := parse_profile(file)) is not None:
             words.append(f"--profile {profile}")
-        elif undeclared is None and plan.treatment is Treatment.REPLACE:
+        elif undeclared is None and plan.treatment is FileTreatment.REPLACE:
             words.append("--env-file {}")
         before = " ".join([*words, "--"])
         edits = find_edits(path, variables, "factorywager " + before.replace("{}", quote(file)))
         start = find_start_command(folder) if _USUAL.fullmatch(file) else None
-        is_here = undeclared is None or undeclared == _undeclared(session, None, variables)
+        is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
         where = "" if is_here else os.path.relpath(folder)
         if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
             start = None  # the command is typed here, and that one works only there
-        alone = source.given if file.startswith(_ALONE) else None
+        alone = source.given if file.startswith(_WRANGLER_FILE) else None
         typed = "fw " + before.replace("{}", quote_argument(source.given or ""))
         return cls(where, typed, start, edits, undeclared, alone)
 
@@ -84,7 +84,7 @@ class Starting(NamedTuple):
     def notes(self) -> Iterator[str]:
         """The lines to change in tools that `run` cannot reach."""
         if self.alone:
-            other = self.alone.replace(_ALONE, ".env")
+            other = self.alone.replace(_WRANGLER_FILE, ".env")
             yield (
                 f"Move the remaining settings from {self.alone} to {other}, then delete {self.alone}: `wrangler dev` "
                 f"ignores other sources while that file exists."
@@ -92,12 +92,12 @@ class Starting(NamedTuple):
         lines = self.edits
         if lines:
             yield "Update these files so that their tools get the secrets:"
-        for each in lines[:_MOST]:
+        for each in lines[:_MAX_LINES]:
             yield f"  {each.file}{f' ({each.within})' if each.within else ''}: {each.line}"
-        if len(lines) > _MOST:
-            yield f"  and {len(lines) - _MOST} more (use --json to see all)"
-        if any(SERVED in each.line for each in lines[:_MOST]):
-            yield f"Keep `fw env-file {SERVED}` running to provide that file."
+        if len(lines) > _MAX_LINES:
+            yield f"  and {len(lines) - _MAX_LINES} more (use --json to see all)"
+        if any(SERVED_FILE in each.line for each in lines[:_MAX_LINES]):
+            yield f"Keep `fw env-file {SERVED_FILE}` running to provide that file."
         if self.undeclared:
             names = ", ".join(self.undeclared)
             yield f"Not declared in factorywager.toml: {names}. Run `fw add {self.undeclared[0]}` to declare it."
@@ -106,9 +106,9 @@ class Starting(NamedTuple):
         return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]
 
 
-def _undeclared(session: Session, folder: str | None, variables: Sequence[str]) -> list[str] | None:
+def _list_undeclared(session: Session, folder: str | None, variables: Sequence[str]) -> list[str] | None:
     try:
-        declared = current.project_of(session, session.settings.profiles, folder).manifest.declarations
+        declared = current.load_project(session, session.settings.profiles, folder).manifest.declarations
     except NotFoundError:
         return None
     except FactoryWagerError:

@@ -14,28 +14,28 @@ from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref
 from ...model.ref import entry_name
 from ...project.dotenv.file_names import is_dotenv_name
-from ...project.dotenv.loaders import LOADERS, UNKNOWN, Loader
+from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.inventory import take_inventory
-from ...transports.repositories import top_of
+from ...transports.repositories import find_worktree_root
 from .. import notes
 from ..checkout import Checkout, find_checkout, open_resolver
 from ..config_write_back import plan_config_write_back, read_config_files
-from ..mark_values import MarkValues
+from ..mark_values import StandInValues
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
-from ..migrations import Migrations
+from ..migrations import Migrator
 from ..moves import find_moves, select_own
-from ..runs import Which, here, is_of, places
-from ..undo_entries import Prospect
-from ..write_back import DotenvFile, Place, WriteBack, mark_outdated, plan_write_back, read_dotenvs
-from .runs import ask_which
+from ..runs import MigrationSelector, belongs_to_folder, get_real_cwd, list_known_paths
+from ..undo_entries import DryRunState
+from ..write_back import FileWithStandIns, StoredEntry, WriteBack, mark_outdated, plan_write_back, read_dotenvs
+from .runs import ask_for_migration
 from .undo_report import UndoReport
 
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
     from ...ledger.journal import Journal
-    from ..importing.readers import Survey
+    from ..importing.readers import RepositorySurvey
     from ..notes import FileNote
     from .documents import UndoneImport
 
@@ -58,25 +58,25 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
         NotFoundError: there is nothing to undo, or only ``--all`` can do it.
         ConflictError: a file cannot be restored; nothing was changed.
     """
-    prospect = Prospect()
+    dry_run_state = DryRunState()
     session.allow_protected()
-    values = MarkValues(session.operations, session.another, is_needed=options.all)
-    with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
+    values = StandInValues(session.operations, session.open_store, is_needed=options.all)
+    with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         try:
-            return _undo(session, options, migrations, prospect, values)
+            return _undo(session, options, migrations, dry_run_state, values)
         finally:
-            prospect.wipe()
+            dry_run_state.wipe()
             values.wipe()
 
 
 def _undo(
-    session: Session, options: UndoOptions, migrations: Migrations, prospect: Prospect, values: MarkValues
+    session: Session, options: UndoOptions, migrations: Migrator, dry_run_state: DryRunState, values: StandInValues
 ) -> Result[UndoneImport]:
-    start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else here()
+    start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else get_real_cwd()
     checkout = find_checkout(start)._replace(profiles=session.settings.profiles)
-    journals = session.run(migrations.journals() if options.dry_run else migrations.hold())
-    which = Which(service=options.service, moves=find_moves(journals, checkout))
-    journals = which.of(journals)
+    journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
+    which = MigrationSelector(service=options.service, moves=find_moves(journals, checkout))
+    journals = which.select(journals)
     own = select_own(journals, checkout, start)
     chosen = _choose_journals(options, journals, own, start)
     if not chosen:
@@ -86,12 +86,12 @@ def _undo(
     report = UndoReport(session, chosen, dry_run=options.dry_run)
     for journal in chosen:
         one = which._replace(run=journal.identity)
-        report.add_undone(*session.run(migrations.rehearse_undo(one, force=options.force, prospect=prospect)))
-    known = [path for journal in (*own, *chosen) for path in notes.paths(journal)]
-    files = _read_files(checkout, (), prospect.files, known)
-    named = _read_files(checkout, options.files, prospect.files) if options.files else files
+        report.add_undone(*session.run(migrations.dry_run_undo(one, force=options.force, prospect=dry_run_state)))
+    known = [path for journal in (*own, *chosen) for path in notes.list_paths(journal)]
+    files = _read_files(checkout, (), dry_run_state.files, known)
+    named = _read_files(checkout, options.files, dry_run_state.files) if options.files else files
     named = [_distrust_marks(_limit_marks(file, options.service), chosen) for file in named]
-    present = [file for file in _read_files(checkout, options.files, {}, known) if file.path in prospect.files]
+    present = [file for file in _read_files(checkout, options.files, {}, known) if file.path in dry_run_state.files]
     changed = report.list_changed()
     before = {file.path: _distrust_marks(file, chosen) for file in present if file.statements}
     # --force may restore an MCP file whose arguments are in other places than they are now
@@ -99,33 +99,37 @@ def _undo(
     wanted = [*named, *updated] if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
     session.run(values.follow(wanted))
-    report.add_commented(present, prospect.files)
-    writes = _plan_writes(session, named, before | {file.path: file for file in updated}, values, prospect, changed)
+    report.add_commented(present, dry_run_state.files)
+    writes = _plan_writes(
+        session, named, before | {file.path: file for file in updated}, values, dry_run_state, changed
+    )
     if not options.all:
         report.add_outdated(writes)
         writes = []
-    absent = {place for place in values.absent if place.ref not in prospect.entries}
-    removed = {ref for ref, value in prospect.entries.items() if value is None}
-    report.add_remaining(files, writes, removed, absent, [one for one in own if one.identity not in prospect.undone])
-    report.add_unlisted(_find_unlisted(session, checkout, chosen, files, prospect))
+    absent = {place for place in values.absent if place.ref not in dry_run_state.entries}
+    removed = {ref for ref, value in dry_run_state.entries.items() if value is None}
+    report.add_remaining(
+        files, writes, removed, absent, [one for one in own if one.identity not in dry_run_state.undone]
+    )
+    report.add_unlisted(_find_unlisted(session, checkout, chosen, files, dry_run_state))
     for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
         report.add_unlisted(refs, store)
     report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
     writes = [write for write in writes if write.after != write.file.raw or write.written]
     for write in writes:
-        write.rehearse()
+        write.check_writable()
     if options.dry_run:
         report.writes = writes
         return report.result()
     report.undone.clear()
     try:
         # these come first, as their references mean nothing once the manifest is removed
-        _write_files([write for write in writes if write.file.path not in prospect.files], report)
-        with line.of_steps(session.output) as progress:
+        _write_files([write for write in writes if write.file.path not in dry_run_state.files], report)
+        with line.make_step_progress(session.output) as progress:
             for journal in chosen:
                 one = which._replace(run=journal.identity)
                 report.add_undone(*session.run(migrations.undo(one, force=options.force, progress=progress)))
-        _write_files([write for write in writes if write.file.path in prospect.files], report)
+        _write_files([write for write in writes if write.file.path in dry_run_state.files], report)
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
         if not (report.undone or report.writes):
             raise
@@ -141,7 +145,7 @@ def _write_files(writes: Sequence[WriteBack], report: UndoReport) -> None:
 
 def _read_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[DotenvFile]:
+) -> list[FileWithStandIns]:
     """The dotenv files and the configuration files with their references; see `read_dotenvs`."""
     configs = read_config_files([path for path in named or known if not is_mcp_file(path)], contents)
     taken = {file.path for file in configs}
@@ -157,11 +161,11 @@ def _choose_journals(
     """The migrations to undo, the latest first."""
     if options.files:
         paths = {os.path.realpath(file) for file in options.files}
-        own = [one for one in journals if not paths.isdisjoint(places(one))]
+        own = [one for one in journals if not paths.isdisjoint(list_known_paths(one))]
         if own and not options.all:
-            Which(files=options.files).of(journals)  # each file must have one
+            MigrationSelector(files=options.files).select(journals)  # each file must have one
     elif not options.all:
-        near = [one for one in journals if is_of(one, start)]
+        near = [one for one in journals if belongs_to_folder(one, start)]
         begun_here = [one for one in journals if one.items[0].folder == start]
         is_project = any(os.path.dirname(path) == start for one in own for path in one.items[0].manifests)
         own = own if own and is_project else near or begun_here or own
@@ -172,7 +176,7 @@ def _choose_journals(
 
 
 def _ask_or_fail(
-    session: Session, options: UndoOptions, journals: Sequence[Journal[FileNote]], marked: Sequence[DotenvFile]
+    session: Session, options: UndoOptions, journals: Sequence[Journal[FileNote]], marked: Sequence[FileWithStandIns]
 ) -> Journal[FileNote]:
     """The migration of another folder that the user picks at a terminal, as this one has none.
 
@@ -181,16 +185,18 @@ def _ask_or_fail(
     """
     if marked:
         services = {place.ref.service for file in marked for mark in file.marks for place in mark.places}
-        others = [path for one in journals if one.items[0].service in services for path in sorted(notes.paths(one))]
+        others = [
+            path for one in journals if one.items[0].service in services for path in sorted(notes.list_paths(one))
+        ]
         elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
         raise NotFoundError(
             f"no record of an import of {os.path.relpath(marked[0].path)} in this folder{elsewhere}",
             hint="run `fw import --undo --all` to write the stored values back into the file",
         )
     if options.files:
-        Which(files=options.files).of(journals)
+        MigrationSelector(files=options.files).select(journals)
     if journals and session.at_terminal and not (options.json or options.all):
-        return Which(run=ask_which(session, journals)).of(journals)[0]
+        return MigrationSelector(run=ask_for_migration(session, journals)).select(journals)[0]
     raise NotFoundError(
         "no import to undo in this project",
         hint="run `fw migrate --list` to see imports in other folders, or `fw list` to see the stored secrets",
@@ -199,10 +205,10 @@ def _ask_or_fail(
 
 def _plan_writes(
     session: Session,
-    files: Sequence[DotenvFile],
-    before: Mapping[str, DotenvFile],
-    values: MarkValues,
-    prospect: Prospect,
+    files: Sequence[FileWithStandIns],
+    before: Mapping[str, FileWithStandIns],
+    values: StandInValues,
+    dry_run_state: DryRunState,
     changed: Container[Ref],
 ) -> list[WriteBack]:
     """Plan the files after the simulated undo, with the values that `run` delivers now.
@@ -212,20 +218,23 @@ def _plan_writes(
         changed: the entries that no longer have the imported value.
     """
     restored = {
-        Place(store, ref): value for ref, value in prospect.entries.items() for store in (None, session.store) if value
+        StoredEntry(store, ref): value
+        for ref, value in dry_run_state.entries.items()
+        for store in (None, session.store)
+        if value
     }
     referred, writes = values.referred | restored, []
 
     @cache
-    def survey(top: str) -> Survey:
-        from ..importing.readers import Survey
+    def survey(top: str) -> RepositorySurvey:
+        from ..importing.readers import RepositorySurvey
 
-        return Survey(top)
+        return RepositorySurvey(top)
 
-    def find_loaders(file: DotenvFile) -> list[Loader]:
+    def find_loaders(file: FileWithStandIns) -> list[DotenvLoader]:
         folder, names = os.path.dirname(file.path), file.loaders
         if names is None:
-            names = [reader.loader for reader in survey(top_of(folder) or folder).find_readers(file.path)]
+            names = [reader.loader for reader in survey(find_worktree_root(folder) or folder).find_readers(file.path)]
         return [LOADERS[name] for name in names if name in LOADERS] or [LOADERS[UNKNOWN]]
 
     for file in files:
@@ -241,7 +250,7 @@ def _plan_writes(
     return writes
 
 
-def _distrust_marks(file: DotenvFile, journals: Sequence[Journal[FileNote]]) -> DotenvFile:
+def _distrust_marks(file: FileWithStandIns, journals: Sequence[Journal[FileNote]]) -> FileWithStandIns:
     """The same file, but `run` is not asked for the entries of an interrupted import: they may be another line's."""
     files = (each for journal in journals if journal.unfinished for each in journal.items)
     refs = {Ref(each.service, note.name) for each in files for note in each.entries}
@@ -252,14 +261,14 @@ def _distrust_marks(file: DotenvFile, journals: Sequence[Journal[FileNote]]) -> 
     return file._replace(marks=marks)
 
 
-def _select_marks(file: DotenvFile, refs: Container[Ref]) -> DotenvFile:
+def _select_marks(file: FileWithStandIns, refs: Container[Ref]) -> FileWithStandIns:
     """The file with only the marks of these entries, which its own import has stored."""
     return file._replace(
         marks=[mark._replace(is_foreign=False) for mark in file.marks if mark.places and mark.places[0].ref in refs]
     )
 
 
-def _limit_marks(file: DotenvFile, service: str | None) -> DotenvFile:
+def _limit_marks(file: FileWithStandIns, service: str | None) -> FileWithStandIns:
     """The file with only the marks of a service, if the user has named one."""
     if service is None:
         return file
@@ -269,7 +278,9 @@ def _limit_marks(file: DotenvFile, service: str | None) -> DotenvFile:
     )
 
 
-def _find_unlisted_elsewhere(session: Session, checkout: Checkout, files: Sequence[DotenvFile]) -> dict[str, list[Ref]]:
+def _find_unlisted_elsewhere(
+    session: Session, checkout: Checkout, files: Sequence[FileWithStandIns]
+) -> dict[str, list[Ref]]:
     """By store, the entries in the team file and in remote sources for which no file has a line."""
     lines = {one.line.name for file in files for one in file.statements if one.line}
     found: dict[str, list[Ref]] = {}
@@ -286,8 +297,8 @@ def _find_unlisted(
     session: Session,
     checkout: Checkout,
     undone: Sequence[Journal[FileNote]],
-    files: Sequence[DotenvFile],
-    prospect: Prospect,
+    files: Sequence[FileWithStandIns],
+    dry_run_state: DryRunState,
 ) -> list[Ref]:
     """The project's entries for which no file has a line: nothing can put them back, so the store has the only copy."""
     manifests = [one.manifest for folder in checkout.own if (one := checkout.projects.get(folder)) is not None]
@@ -305,4 +316,4 @@ def _find_unlisted(
             session.output.warning(f"could not check {service} for secrets that are only in the store")
             continue
         found += [Ref(service, info.name) for info in infos if info.name not in entries]
-    return [ref for ref in found if ref not in listed and ref not in prospect.entries]
+    return [ref for ref in found if ref not in listed and ref not in dry_run_state.entries]

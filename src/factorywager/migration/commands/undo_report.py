@@ -7,12 +7,12 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.output import STDOUT, fitted, name_program, shown
+from ...cli.output import STDOUT, adapt_program_name, escape_text, fit_line
 from ...cli.results import Result
 from ...model import Ref
 from ...model.plurals import format_count
 from ...model.shell import quote_argument
-from ...project.location import NAME
+from ...project.location import MANIFEST_NAME
 from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
     from ...ledger.journal import Journal
     from ..notes import FileNote
     from ..undo_entries import UndoneItem
-    from ..write_back import DotenvFile, Place, WriteBack
+    from ..write_back import FileWithStandIns, StoredEntry, WriteBack
     from .documents import RemainingSecret, RevertedPart, UndoneImport
 
 _INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
-_LISTED: Final = 6  # names in one sentence; the others are counted
+_MAX_NAMES: Final = 6  # names in one sentence; the others are counted
 
 
 class UndoReport:
@@ -63,7 +63,7 @@ class UndoReport:
             changed |= {Ref(journal.items[0].service, name): variables[name] for name in names}
         return changed
 
-    def add_commented(self, files: Sequence[DotenvFile], restored: Mapping[str, bytes | None]) -> None:
+    def add_commented(self, files: Sequence[FileWithStandIns], restored: Mapping[str, bytes | None]) -> None:
         """Note the values that come back into these files as comments."""
         imported = {(file.path, each.key) for one, _ in self.undone for file in one.items for each in file.entries}
         for file in (each for each in files if each.statements):
@@ -79,10 +79,10 @@ class UndoReport:
 
     def add_remaining(
         self,
-        files: Sequence[DotenvFile],
+        files: Sequence[FileWithStandIns],
         writes: Sequence[WriteBack],
         removed: Container[Ref],
-        absent: Container[Place],
+        absent: Container[StoredEntry],
         earlier: Sequence[Journal[FileNote]],
     ) -> None:
         """Note the lines that still stand for stored values after these writes, and the imports that stay."""
@@ -117,15 +117,15 @@ class UndoReport:
         Args:
             failure: the error that stopped it halfway.
         """
-        lines = [*self._say_done(), *self._say_kept()]
-        lines += self._say_remaining() if failure is None else ["Stopped early. Run the same command to continue."]
+        lines = [*self._describe_done(), *self._describe_kept()]
+        lines += self._describe_remaining() if failure is None else ["Stopped early. Run the same command to continue."]
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
-        text = "\n".join(fitted(shown(name_program(line)), 2, STDOUT) for line in lines)
+        text = "\n".join(fit_line(escape_text(adapt_program_name(line)), 2, STDOUT) for line in lines)
         status = _INCOMPLETE if any(one["problem"] for one in self._remaining) else 0
-        return Result(self._document, text=text, status=status, failure=failure)
+        return Result(self._build_document, text=text, status=status, failure=failure)
 
-    def _document(self) -> UndoneImport:
+    def _build_document(self) -> UndoneImport:
         runs = [journal.identity for journal, _ in self.undone]
         written = [os.path.relpath(write.file.path) for write in self.writes]
         parts = [cast("RevertedPart", item._asdict()) for _, items in self.undone for item in items]
@@ -158,10 +158,10 @@ class UndoReport:
                     last[key] = variables[item.name] if what == "entry" else item.name, item
         return list(last.values())
 
-    def _choose(self, done: str, planned: str) -> str:
+    def _choose_tense(self, done: str, planned: str) -> str:
         return planned if self._dry_run else done
 
-    def _say_done(self) -> Iterator[str]:
+    def _describe_done(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
         if self.undone:
             count = _count_imports(journal for journal, _ in self.undone)
@@ -169,20 +169,20 @@ class UndoReport:
                 f"{verb} {_join(names)}"
                 for outcome, verb in (("restored", "restore"), ("removed", "remove"))
                 if (names := [name for name, item in files if item.outcome == outcome])
-                for verb in [self._choose(outcome, verb)]
+                for verb in [self._choose_tense(outcome, verb)]
             ]
             what = "the import" if count == 1 else f"{count} imports"
-            yield f"{self._choose('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
+            yield f"{self._choose_tense('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
-                f"{self._choose('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store "
+                f"{self._choose_tense('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store "
                 "(for every checkout of this project)."
             )
         if restored := [name for name, item in entries if item.outcome == "restored"]:
-            yield f"{self._choose('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
+            yield f"{self._choose_tense('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
         if written := sum(len(write.written) for write in self.writes):
             paths = _join([os.path.relpath(write.file.path) for write in self.writes if write.written])
-            wrote = self._choose("Wrote", "Would write")
+            wrote = self._choose_tense("Wrote", "Would write")
             yield f"{wrote} {format_count(written, 'secret')} back into {paths}. The store keeps its copy."
         for write in (each for each in self.writes if each.unsourceable):
             yield (
@@ -192,12 +192,12 @@ class UndoReport:
         for file, names in self._commented.items():
             yield (
                 f"You have replaced or commented out {_join(names)} in {file}, so the imported value "
-                f"{self._choose('is now', 'would be')} a comment there. Delete it if you no longer need it."
+                f"{self._choose_tense('is now', 'would be')} a comment there. Delete it if you no longer need it."
             )
 
-    def _say_kept(self) -> Iterator[str]:
+    def _describe_kept(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
-        kept = self._choose("Kept", "Would keep")
+        kept = self._choose_tense("Kept", "Would keep")
         if edited := [name for name, item in files if item.reason == "changed"]:
             yield f"{kept} {_join(edited)}, which was edited after the import. Delete it if you no longer need it."
         if needed := [name for name, item in files if item.reason == "needed"]:
@@ -206,14 +206,15 @@ class UndoReport:
                 f"in its folder."
             )
         reported = {name for name, _ in files}
-        left = [os.path.relpath(os.path.join(folder, NAME)) for folder in self.manifests]
+        left = [os.path.relpath(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]
         left = [path for path in left if path not in reported and os.path.exists(path)]
         if left and any(write.written for write in self.writes):
             yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
         changed = self.list_changed()
         if outdated := [name for name in self._outdated if name not in changed.values()]:
             yield (
-                f"{_join(outdated)} changed after the import: the file {self._choose('got', 'would get')} the OLD "
+                f"{_join(outdated)} changed after the import: the file "
+                f"{self._choose_tense('got', 'would get')} the OLD "
                 "value. The new value is still in the team file or the manifest's other source."
             )
         marks = (mark for write in self.writes for mark in write.file.marks if mark.variable in write.written)
@@ -224,8 +225,8 @@ class UndoReport:
         for service, refs in by_service.items():
             yield (
                 f"{_join([changed[ref] for ref in refs])} changed after the import: the file "
-                f"{self._choose('got', 'would get')} the OLD value. The new value is still in the store: "
-                f"{self._make_get([ref.name for ref in refs], service)}"
+                f"{self._choose_tense('got', 'would get')} the OLD value. The new value is still in the store: "
+                f"{self._format_get_command([ref.name for ref in refs], service)}"
             )
         if needed := [name for name, item in entries if item.reason == "needed"]:
             users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
@@ -242,7 +243,7 @@ class UndoReport:
         waiting = {one["name"] for one in self._remaining}  # they have a sentence of their own
         return {each.name for each in notes if each.state == "unchanged" and each.key not in waiting}
 
-    def _say_remaining(self) -> Iterator[str]:
+    def _describe_remaining(self) -> Iterator[str]:
         problems: dict[tuple[str | None, str], list[str]] = {}
         unlisted: dict[str, list[str]] = {}
         for one in self._remaining:
@@ -268,9 +269,12 @@ class UndoReport:
             yield " ".join(parts)
             yield f"To put every secret back in its file: fw import --undo --all{self._session.store_option}"
         for service, names in unlisted.items():
-            yield f"Stored, but not in any dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
+            yield (
+                f"Stored, but not in any dotenv file: {_join(names)}. "
+                f"To read: {self._format_get_command(names, service)}"
+            )
 
-    def _make_get(self, entries: Sequence[str], service: str) -> str:
+    def _format_get_command(self, entries: Sequence[str], service: str) -> str:
         store = self._stores.get(Ref(service, entries[0]))
         option = self._session.store_option if store is None else f" --store {quote_argument(store)}"
         return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{option}"
@@ -282,5 +286,5 @@ def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:
 
 def _join(names: Sequence[str]) -> str:
     names = [*dict.fromkeys(names)]
-    more = len(names) - _LISTED
-    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_LISTED])} and {more:,} more"
+    more = len(names) - _MAX_NAMES
+    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_MAX_NAMES])} and {more:,} more"

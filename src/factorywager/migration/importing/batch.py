@@ -1,4 +1,7 @@
-"""`Batch`: one `fw import`, with a migration for each folder and profile.  It succeeds as a whole, or is undone."""
+"""`ImportBatch`: one `fw import`, with a migration for each folder and profile.
+
+It succeeds as a whole, or is undone.
+"""
 
 from __future__ import annotations
 
@@ -8,26 +11,26 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError, LockedError
 from ...flow.progress import OnProgress
-from ...project.dotenv.layout import Layout, is_within
-from ...project.folders import record_of
-from ..migrations import Job, Migrations
-from ..plan import Edit, Treatment
-from ..runs import Which
+from ...project.dotenv.layout import DotenvLayout, is_within
+from ...project.folders import plan_service_record
+from ..migrations import MigrationJob, Migrator
+from ..plan import FileTreatment, PrecomputedEdit
+from ..runs import MigrationSelector
 from ..selection import ChosenValue
-from ..transaction import Tally
+from ..transaction import MigrationProgress
 from .finding import find_top, may_be_loaded, may_include
 from .manifests import draft_manifest
-from .planning import Context, FolderPlan, plan_folder
+from .planning import FolderPlan, ImportContext, plan_folder
 from .verifying import check_contents, check_delivery
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...project.manifest_file import ManifestChange
     from .reading import ImportFile
-    from .targets import Target
+    from .targets import ImportTarget
 
 
-class Batch(NamedTuple):
+class ImportBatch(NamedTuple):
     """The plan of an import.
 
     Attributes:
@@ -35,15 +38,18 @@ class Batch(NamedTuple):
         manifests: those that change, by folder.
     """
 
-    root: Target
+    root: ImportTarget
     plans: Sequence[FolderPlan]
     manifests: Mapping[str, ManifestChange]
-    jobs: Sequence[Job]
+    jobs: Sequence[MigrationJob]
 
 
 def plan_batch(
-    context: Context, root: Target, folders: Sequence[tuple[Target, Sequence[ImportFile]]], shared: str
-) -> Flow[Batch]:
+    context: ImportContext,
+    root: ImportTarget,
+    folders: Sequence[tuple[ImportTarget, Sequence[ImportFile]]],
+    shared: str,
+) -> Flow[ImportBatch]:
     """Plan the import of these folders.
 
     Args:
@@ -70,20 +76,24 @@ def plan_batch(
             is_member = plan.target.folder in members and find_top(root.folder) is None
             drafts[plan.target.folder] = draft_manifest(plan.target, plan, is_member=is_member)
     manifests = {folder: change for folder, change in drafts.items() if change is not None}
-    return Batch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
+    return ImportBatch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
 
 
-def _index_apps(context: Context, root: Target) -> dict[str, Collection[str]]:
+def _index_apps(context: ImportContext, root: ImportTarget) -> dict[str, Collection[str]]:
     """The variables of each dotenv file in the folders below a monorepo's root."""
-    layout = Layout(root.table, context.top)
+    layout = DotenvLayout(root.table, context.top)
     paths = [path for path in context.dotenv_files if is_within(path, root.folder) and may_be_loaded(path)]
     files = [layout.read_file(path) for path in paths if os.path.dirname(path) != root.folder]
     return {file.path: file.lines for file in files if file is not None}
 
 
 def _make_jobs(
-    context: Context, root: Target, plans: Sequence[FolderPlan], manifests: Mapping[str, ManifestChange], shared: str
-) -> list[Job]:
+    context: ImportContext,
+    root: ImportTarget,
+    plans: Sequence[FolderPlan],
+    manifests: Mapping[str, ManifestChange],
+    shared: str,
+) -> list[MigrationJob]:
     batch, unwritten, jobs = os.urandom(8).hex(), dict(manifests), []
     for plan in plans:
         target = plan.target
@@ -94,34 +104,34 @@ def _make_jobs(
             moves = [move for move in changing if move.file.mode == mode]
             beside = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
             if beside and target.file is None and target.service != shared:
-                beside += filter(None, [record_of(target.folder, target.service)])
+                beside += filter(None, [plan_service_record(target.folder, target.service)])
             relinked = {
                 (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
             }
             paths = {move.file.source.path for move in moves}
             contents = {path: raw for path, raw in plan.contents.items() if path in paths}
-            taking = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
+            options_hint = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
             jobs.append(
-                Job(
+                MigrationJob(
                     target.name_service(mode or context.profile),
                     [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
-                    Treatment.REPLACE,
+                    FileTreatment.REPLACE,
                     provider=context.provider,
                     beside=beside,
-                    advice=taking
+                    advice=options_hint
                     if target.file is not None
-                    else f"use a separate service for this project (service=NAME), {taking}",
-                    edit=Edit(batch, contents, plan.replaces, frozenset(relinked)),
+                    else f"use a separate service for this project (service=NAME), {options_hint}",
+                    edit=PrecomputedEdit(batch, contents, plan.replaces, frozenset(relinked)),
                 )
             )
     return jobs
 
 
-def carry_out(
-    migrations: Migrations,
-    context: Context,
-    batch: Batch,
-    tallies: Sequence[Tally],
+def run_batch(
+    migrations: Migrator,
+    context: ImportContext,
+    batch: ImportBatch,
+    job_progresses: Sequence[MigrationProgress],
     progress: OnProgress,
     warn: Callable[[str], None],
 ) -> Flow[None]:
@@ -134,26 +144,28 @@ def carry_out(
         FactoryWagerError: a migration failed, and its journal stays for `--resume` and `--undo`; or the verification
             failed, and the import is undone.
     """
-    for job, tally in zip(batch.jobs, tallies, strict=True):
-        yield from migrations.migrate(job, tally, progress=progress)
+    for job, job_progress in zip(batch.jobs, job_progresses, strict=True):
+        yield from migrations.migrate(job, job_progress, progress=progress)
     plans = {plan.target.folder: plan for plan in batch.plans if plan.moves}
     profiles = [context.profile] if context.profile else []
     try:
         for folder in dict.fromkeys([*plans, batch.root.folder]):
             yield from check_delivery(context.operations.unprompted(), folder, plans.get(folder), profiles, warn)
     except FactoryWagerError as error:
-        yield from undo_batch(migrations, tallies, error)
+        yield from undo_batch(migrations, job_progresses, error)
         raise
 
 
-def undo_batch(migrations: Migrations, tallies: Sequence[Tally], error: FactoryWagerError) -> Flow[None]:
+def undo_batch(
+    migrations: Migrator, job_progresses: Sequence[MigrationProgress], error: FactoryWagerError
+) -> Flow[None]:
     """Undo an import that failed its verification, and say so in the error."""
-    for tally in reversed(tallies):
-        if tally.journal is not None:
+    for job_progress in reversed(job_progresses):
+        if job_progress.journal is not None:
             try:
-                yield from migrations.undo(Which(run=tally.journal.identity), spare_shared=False)
+                yield from migrations.undo(MigrationSelector(run=job_progress.journal.identity), spare_shared=False)
             except LockedError:  # it replaced a protected value
                 error.hint = "run `fw import --undo` in a terminal to undo the import"
                 return
-            tally.journal, tally.stored, tally.changed = None, set(), set()
+            job_progress.journal, job_progress.stored, job_progress.changed = None, set(), set()
     error.message += "; the import was undone"

@@ -7,25 +7,25 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.forms import find_literal_readers, list_unserved
-from ...project.dotenv.layout import DotenvFile, Layout, is_within
+from ...project.dotenv.forms import find_literal_readers, list_needing_preload
+from ...project.dotenv.layout import DotenvFile, DotenvLayout, is_within
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
 from ...project.dotenv.setters import list_setter_warnings
-from .reading import DOCKER
+from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:
-    from .detection.mentions import Mention
+    from .detection.mentions import DotenvMention
     from .detection.tree import Caveat
-    from .planning import FolderPlan, Move
-    from .readers import Reader, Survey
+    from .planning import FolderPlan, SecretMove
+    from .readers import DotenvReader, RepositorySurvey
     from .reading import ImportFile
 
-_MOST: Final = 8  # names in a line; --json has all of them
+_MAX_NAMES: Final = 8  # names in a line; --json has all of them
 # These load a mode's file on top of .env.  With the others, the program decides, and may load it in place of .env.
 _LAYERING: Final = ("next", "vite", "bun", "dotenv-flow", "symfony", "ruby-dotenv")
 
 
-def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
+def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iterator[str]:
     """One sentence for each difference.
 
     Args:
@@ -34,7 +34,7 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
     for clause, names in plan.cautions.items():
         yield f"{join_names(names)}: {clause}"
     names = list(dict.fromkeys(move.found.key for move in plan.moves))
-    layout = Layout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
+    layout = DotenvLayout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
     references = [move.found.key for move in plan.moves if move.is_reference]
     for file in plan.files:
         if moves := [move for move in plan.moves if move.file is file and move.text]:
@@ -57,7 +57,9 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
         yield f"to run Turborepo tasks from {above}, run `fw import` there too"
 
 
-def list_reader_warnings(layout: Layout, survey: Survey, values: Mapping[str, str] | None = None) -> list[str]:
+def list_reader_warnings(
+    layout: DotenvLayout, survey: RepositorySurvey, values: Mapping[str, str] | None = None
+) -> list[str]:
     """One sentence for each way in which a program may miss the moved secrets, or publish them.
 
     Args:
@@ -101,10 +103,14 @@ def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:
                 caveats = [each for each in reader.caveats if each.kind != "advice"]
                 is_served = not any(not each.references or _list_affected(each, references) for each in caveats)
                 is_checked[reader.loader] = is_checked.get(reader.loader, True) and is_served
-    return [LOADERS[name].title for name in is_checked if is_checked[name] and name not in (UNKNOWN, DOCKER, *RUNNERS)]
+    return [
+        LOADERS[name].title
+        for name in is_checked
+        if is_checked[name] and name not in (UNKNOWN, DOCKER_LOADER, *RUNNERS)
+    ]
 
 
-def describe_mentions(mentions: Iterable[Mention]) -> str:
+def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
     """The start of a sentence, with the first such line of each file: ``Makefile:12, rotate.sh:3 use``."""
     lines: dict[str, int] = {}
     for each in mentions:
@@ -116,7 +122,9 @@ def describe_mentions(mentions: Iterable[Mention]) -> str:
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
     unique = list(dict.fromkeys(names))
-    return ", ".join(unique[:_MOST]) + (f" and {len(unique) - _MOST} more" if len(unique) > _MOST else "")
+    return ", ".join(unique[:_MAX_NAMES]) + (
+        f" and {len(unique) - _MAX_NAMES} more" if len(unique) > _MAX_NAMES else ""
+    )
 
 
 def _list_names(file: DotenvFile, form: str) -> list[str]:
@@ -127,24 +135,24 @@ def _list_affected(caveat: Caveat, references: Mapping[str, str]) -> list[str]:
     return [name for name, value in references.items() if re.match(caveat.references, f"{name}={value}", re.DOTALL)]
 
 
-def _list_missed(layout: Layout, file: DotenvFile, reader: Reader) -> list[str]:
+def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -> list[str]:
     """The secrets that a reader does not get, because it arrived after the lines and the manifest were written."""
     comments, references = _list_names(file, "comment"), _list_names(file, "reference")
     is_recorded = reader.loader in layout.table.loaders
     if reader.loader in RUNNERS:
         return [*comments, *references] if not is_recorded else comments if reader.loader == TURBO else []
-    if reader.loader in (UNKNOWN, DOCKER):  # these have warnings of their own
+    if reader.loader in (UNKNOWN, DOCKER_LOADER):  # these have warnings of their own
         return []
     loader = LOADERS[reader.loader]
-    unserved = [
+    unexpanded = [
         name
         for name in (() if is_recorded else references)
-        if list_unserved([loader], has_plain=not layout.find_rivals(name, file))
+        if list_needing_preload([loader], has_plain=not layout.find_other_files(name, file))
     ]
-    return [*(comments if loader.file_only else ()), *unserved]
+    return [*(comments if loader.file_only else ()), *unexpanded]
 
 
-def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout) -> Iterator[str]:
+def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:
     if file.committed is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
         more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
@@ -160,13 +168,17 @@ def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout) -> Iter
             )
 
 
-def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey: Survey) -> Iterator[str]:
+def _check_modes(
+    file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout, survey: RepositorySurvey
+) -> Iterator[str]:
     """A program that loads ``.env.test`` in place of ``.env`` gets the plain variables that it lacked before."""
     folder = os.path.dirname(file.path)
     if file.mode is not None:
         return
     plain = [
-        move.found.key for move in moves if not layout.find_rivals(move.found.key, layout.find_home(move.found.key))
+        move.found.key
+        for move in moves
+        if not layout.find_other_files(move.found.key, layout.find_primary_file(move.found.key))
     ]
     modes = [each.path for each in layout.files if os.path.dirname(each.path) == folder and each.mode is not None]
     found = []
@@ -178,11 +190,13 @@ def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey
         yield f"commands that load {' or '.join(found)} instead of {file.shown} will now also get {join_names(plain)}"
 
 
-def _check_declared(plan: FolderPlan, layout: Layout) -> Iterator[str]:
+def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
     """What the manifest declared before it had ``[dotenv]``, as `init` does, still overrides every dotenv file."""
     governed = {*plan.target.table.variables, *(move.found.key for move in plan.moves)}
     declared = [name for name in plan.target.written.get("secrets", {}) if name not in governed]
-    rivals = {name: found for name in declared if (found := layout.find_rivals(name, layout.find_home(name)))}
+    rivals = {
+        name: found for name in declared if (found := layout.find_other_files(name, layout.find_primary_file(name)))
+    }
     if rivals and layout.loaders:
         files = join_names(os.path.relpath(file.path) for found in rivals.values() for file in found)
         yield (

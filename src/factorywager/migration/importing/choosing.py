@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...detection.heuristics import Look
+from ...detection.heuristics import Appearance
 from ...formats import sops
 from ...formats.classification import PLACEHOLDER, rate_randomness
 from ...model.op_references import OP_UNRESOLVED
@@ -13,21 +13,21 @@ from ...model.reference import is_reference
 from ...project.dotenv.file_names import LOCAL_SUFFIX
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
-from ...transports.files.reading import text_of
-from ..selection import ChosenValue, judgement_of, propose
-from .onepassword import REASON, OpValue
-from .reading import ImportFile, Reading, has_own_secret, read_line
+from ...transports.files.reading import decode_file_text
+from ..selection import ChosenValue, classify_value, list_skipped_values
+from .onepassword import OP_REASON, OpValue
+from .reading import ImportFile, LineReading, has_own_secret, read_line
 
 if TYPE_CHECKING:
-    from ...formats.found import Found
-    from ...project.dotenv.layout import Layout
-    from ...project.dotenv.lines import Line
-    from .targets import Target
+    from ...formats.found import FoundValue
+    from ...project.dotenv.layout import DotenvLayout
+    from ...project.dotenv.lines import DotenvLine
+    from .targets import ImportTarget
 
-COMMITTED: Final = "a committed default"  # `Candidate.why` of one
+COMMITTED: Final = "a committed default"  # `ImportCandidate.why` of one
 
 
-class Wishes(NamedTuple):
+class ImportSelection(NamedTuple):
     """Which variables the user wants to import.
 
     Attributes:
@@ -43,7 +43,7 @@ class Wishes(NamedTuple):
     committed: bool = True
 
 
-class Candidate(NamedTuple):
+class ImportCandidate(NamedTuple):
     """One value of a file.
 
     Attributes:
@@ -56,8 +56,8 @@ class Candidate(NamedTuple):
     """
 
     file: ImportFile
-    found: Found
-    reading: Reading
+    found: FoundValue
+    reading: LineReading
     reason: str | None
     why: str
     is_fixed: bool
@@ -76,28 +76,35 @@ class Candidate(NamedTuple):
     @property
     def looks_real(self) -> bool:
         """Whether it has more than the words of a default or a dummy, such as ``postgres`` or ``sk_test_dummy``."""
-        return rate_randomness(self.found.value) >= Look.PASSWORD
+        return rate_randomness(self.found.value) >= Appearance.PASSWORD
 
 
 def list_candidates(
-    target: Target, files: Sequence[ImportFile], layout: Layout, wishes: Wishes, op_values: Sequence[OpValue] = ()
-) -> list[Candidate]:
+    target: ImportTarget,
+    files: Sequence[ImportFile],
+    layout: DotenvLayout,
+    selection: ImportSelection,
+    op_values: Sequence[OpValue] = (),
+) -> list[ImportCandidate]:
     """Every value that these files still have, in their order, with the user's choice."""
     lines = {file.path: file.lines for file in layout.imported}
-    made = []
+    candidates = []
     for each in judge_files(files, layout, op_values, target):
         is_overridden = each.name in lines.get(each.file.path + LOCAL_SUFFIX, ())
         is_default = each.is_committed and (
-            (each.reason is not None and not wishes.committed) or (is_overridden and not each.looks_real)
+            (each.reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
         )
         candidate = each._replace(why=COMMITTED, is_fixed=True) if is_default else each
-        made.append(candidate._replace(is_wanted=_is_wanted(candidate, wishes)))
-    return made
+        candidates.append(candidate._replace(is_wanted=_is_wanted(candidate, selection)))
+    return candidates
 
 
 def judge_files(
-    files: Sequence[ImportFile], layout: Layout, op_values: Sequence[OpValue] = (), target: Target | None = None
-) -> list[Candidate]:
+    files: Sequence[ImportFile],
+    layout: DotenvLayout,
+    op_values: Sequence[OpValue] = (),
+    target: ImportTarget | None = None,
+) -> list[ImportCandidate]:
     """Every value that these files still have, in their order.
 
     Args:
@@ -105,62 +112,72 @@ def judge_files(
     """
     variables = {name for file in layout.imported for name in file.lines}
     referring = {(each.file.path, each.name): each for each in op_values}
-    made = []
+    candidates = []
     for file in files:
         loaders = file.loaders or layout.loaders
-        lines, committed = (index_lines(text_of(raw or b"")) for raw in (file.source.raw, file.committed))
+        lines, committed = (index_lines(decode_file_text(raw or b"")) for raw in (file.source.raw, file.committed))
         for found in file.source.found:
             line, before = lines.get(found.key), committed.get(found.key)
             if (op_value := referring.get((file.path, found.key))) is not None:
-                made.append(_judge_op(file, found, op_value))
+                candidates.append(_judge_op(file, found, op_value))
             elif line is None or line.form != "reference":
-                judge = _pin if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
+                judge = _judge_encrypted if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
                 candidate = judge(file, found, read_line(file, found, loaders, variables))
                 if target is not None:
-                    candidate = _heed_manifest(candidate, target, layout, line)
+                    candidate = _apply_declaration(candidate, target, layout, line)
                 is_committed = line is not None and before is not None and line.text == before.text
-                made.append(candidate._replace(is_committed=is_committed))
-    return _add_containers(made)
+                candidates.append(candidate._replace(is_committed=is_committed))
+    return _flag_embedded_secrets(candidates)
 
 
-def _pin(file: ImportFile, found: Found, reading: Reading) -> Candidate:
-    suspicion = judgement_of(file.source, found).suspicion
-    return Candidate(file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, is_fixed=True)
+def _judge_encrypted(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
+    suspicion = classify_value(file.source, found).suspicion
+    return ImportCandidate(file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, is_fixed=True)
 
 
-def _judge_op(file: ImportFile, found: Found, op_value: OpValue) -> Candidate:
+def _judge_op(file: ImportFile, found: FoundValue, op_value: OpValue) -> ImportCandidate:
     """Whatever its loaders make of the line, ``op run`` has set the variable before them."""
-    reading = Reading(found.value, op_value.value)
+    reading = LineReading(found.value, op_value.value)
     if op_value.value is None:
-        return Candidate(file, found, reading, REASON, op_value.problem or OP_UNRESOLVED, is_fixed=True)
+        return ImportCandidate(file, found, reading, OP_REASON, op_value.problem or OP_UNRESOLVED, is_fixed=True)
     found = found._replace(value=op_value.value, origin=None, remarks=())
-    return Candidate(file, found, reading, REASON, "not taken", is_fixed=False)
+    return ImportCandidate(file, found, reading, OP_REASON, "not taken", is_fixed=False)
 
 
-def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:
+def _judge(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
     from ...project.needs.declaration_drafts import is_declarable
 
     if reading.written.startswith("#") and " " in reading.written:
-        return Candidate(file, found, reading, None, "empty", is_fixed=True)  # NAME=#a comment, for most loaders
+        return ImportCandidate(file, found, reading, None, "empty", is_fixed=True)  # NAME=#a comment, for most loaders
     if reading.parts and not has_own_secret(reading.written):
-        judgement = judgement_of(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
+        judgement = classify_value(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
         has_default = found.origin is not None and ":-" in reading.written and judgement.suspicion is not None
         reason = judgement.suspicion.reason if has_default and judgement.suspicion else None
-        return Candidate(file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", is_fixed=True)
+        return ImportCandidate(
+            file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", is_fixed=True
+        )
     if reading.value is not None or reading.parts:
         found = found._replace(value=found.value if reading.value is None else reading.value, origin=None)
-    judgement = judgement_of(file.source, found)
+    judgement = classify_value(file.source, found)
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
     if reading.parts and reading.value is None:
-        return Candidate(file, found, reading, reason or "a secret in it", "not taken", is_fixed=False)
+        return ImportCandidate(file, found, reading, reason or "a secret in it", "not taken", is_fixed=False)
     if not is_declarable(found.key):
-        return Candidate(file, found, reading, reason, "its name is not valid in factorywager.toml", is_fixed=True)
+        return ImportCandidate(
+            file, found, reading, reason, "its name is not valid in factorywager.toml", is_fixed=True
+        )
     if is_reference(found.value):
-        return Candidate(file, found, reading._replace(value=found.value), "a reference", "not taken", is_fixed=False)
-    return Candidate(file, found, reading, reason, judgement.why_not or "not taken", judgement.stays or not found.value)
+        return ImportCandidate(
+            file, found, reading._replace(value=found.value), "a reference", "not taken", is_fixed=False
+        )
+    return ImportCandidate(
+        file, found, reading, reason, judgement.why_not or "not taken", judgement.stays or not found.value
+    )
 
 
-def _heed_manifest(candidate: Candidate, target: Target, layout: Layout, line: Line | None) -> Candidate:
+def _apply_declaration(
+    candidate: ImportCandidate, target: ImportTarget, layout: DotenvLayout, line: DotenvLine | None
+) -> ImportCandidate:
     """A declared secret is one whatever it looks like, unless its line is still the sample of the example file."""
     if candidate.name not in target.table.variables or candidate.is_fixed or line is None:
         return candidate
@@ -171,22 +188,22 @@ def _heed_manifest(candidate: Candidate, target: Target, layout: Layout, line: L
     )
 
 
-def _add_containers(candidates: Sequence[Candidate]) -> list[Candidate]:
+def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[ImportCandidate]:
     """The same; a setting that has a secret's text in it, such as a command with the password, is a secret too."""
     secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.reason]
-    plain: dict[int, list[Found]] = {}
+    plain: dict[int, list[FoundValue]] = {}
     for each in candidates:
         if each.reason is None and not each.is_fixed and each.why != PLACEHOLDER:
             plain.setdefault(id(each.file), []).append(each.found)
     files = {id(each.file): each.file for each in candidates}
     sources = [files[key].source._replace(found=founds, raw=b"") for key, founds in plain.items()]
-    reasons = {id(each.found): each.reason for each in propose(sources, secrets)} if secrets else {}
+    reasons = {id(each.found): each.reason for each in list_skipped_values(sources, secrets)} if secrets else {}
     return [each._replace(reason=each.reason or reasons.get(id(each.found))) for each in candidates]
 
 
-def _is_wanted(candidate: Candidate, wishes: Wishes) -> bool:
-    if candidate.is_fixed or not candidate.file.takes or candidate.name in wishes.without:
+def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
+    if candidate.is_fixed or not candidate.file.takes or candidate.name in selection.without:
         return False
-    if wishes.only is not None:
-        return candidate.name in wishes.only
-    return wishes.every or candidate.reason is not None
+    if selection.only is not None:
+        return candidate.name in selection.only
+    return selection.every or candidate.reason is not None

@@ -16,31 +16,31 @@ from ...model.op_references import has_op_reference
 from ...model.ref import entry_name
 from ...model.reference import is_reference
 from ...model.shell import quote_argument
-from ...project.demands import problem_of
+from ...project.demands import find_value_problem
 from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.layout import DotenvFile
-from ...project.folders import record_of
+from ...project.folders import plan_service_record
 from ...project.manifest import delivered
 from ...project.needs.declaration_drafts import is_declarable
-from ..migrations import Job
-from ..plan import Edit, Treatment
+from ..migrations import MigrationJob
+from ..plan import FileTreatment, PrecomputedEdit
 from ..selection import ChosenValue
-from .entries import Entries
+from .entries import EntryNamer
 from .manifests import declare_variables
 from .verifying import check_stored
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...formats.found import Found
+    from ...formats.found import FoundValue
     from ...operations import Operations
-    from ...project.decrypting import Decrypted
+    from ...project.decrypting import DecryptedFile
     from ...project.manifest_file import ManifestChange
     from ...project.value_files import ValueFile
-    from .choosing import Wishes
-    from .targets import Target
+    from .choosing import ImportSelection
+    from .targets import ImportTarget
 
 
-class Skipped(NamedTuple):
+class SkippedVariable(NamedTuple):
     """A variable that is not imported.
 
     Attributes:
@@ -48,7 +48,7 @@ class Skipped(NamedTuple):
     """
 
     source: ValueFile
-    found: Found
+    found: FoundValue
     why: str
     is_stuck: bool
 
@@ -61,9 +61,9 @@ class EncryptedPlan(NamedTuple):
         manifest: ``None`` if it stays as it is.
     """
 
-    target: Target
-    jobs: Mapping[str | None, Job]
-    skipped: Sequence[Skipped]
+    target: ImportTarget
+    jobs: Mapping[str | None, MigrationJob]
+    skipped: Sequence[SkippedVariable]
     manifest: ManifestChange | None
 
     @property
@@ -72,7 +72,7 @@ class EncryptedPlan(NamedTuple):
         return [one for job in self.jobs.values() for one in job.chosen]
 
 
-def require_flat(file: Decrypted) -> ValueFile:
+def require_flat(file: DecryptedFile) -> ValueFile:
     """The file, if a program can get all of it as environment variables.
 
     Raises:
@@ -90,9 +90,9 @@ def require_flat(file: Decrypted) -> ValueFile:
 
 def plan_encrypted(
     operations: Operations,
-    target: Target,
+    target: ImportTarget,
     sources: Sequence[ValueFile],
-    wishes: Wishes,
+    selection: ImportSelection,
     profile: str | None,
     shared: str,
 ) -> Flow[EncryptedPlan]:
@@ -105,24 +105,24 @@ def plan_encrypted(
     Raises:
         ConflictError: two files have different values for a variable, or the manifest cannot be updated.
     """
-    entries, skipped = Entries(operations, target), list[Skipped]()
+    entries, skipped = EntryNamer(operations, target), list[SkippedVariable]()
     chosen: dict[str | None, list[ChosenValue]] = {}
     for source in sources:
         given = source.given or ""
         mode = parse_mode(sops.strip_marker(os.path.basename(given))) or profile
-        founds = []
+        wanted = []
         for found in source.found:
-            if found.key in wishes.without or (wishes.only is not None and found.key not in wishes.only):
+            if found.key in selection.without or (selection.only is not None and found.key not in selection.only):
                 skipped.append(
-                    Skipped(source, found, "--except" if found.key in wishes.without else "not taken", False)
+                    SkippedVariable(source, found, "--except" if found.key in selection.without else "not taken", False)
                 )
             elif (why := _find_obstacle(found, target)) is not None:
-                skipped.append(Skipped(source, found, why, True))
+                skipped.append(SkippedVariable(source, found, why, True))
             else:
-                founds.append(found)
+                wanted.append(found)
         service = target.name_service(mode)
-        yield from entries.name_all(service, founds, DotenvFile(given, given, mode, {}))
-        for found in founds:
+        yield from entries.name_all(service, wanted, DotenvFile(given, given, mode, {}))
+        for found in wanted:
             if entries.claim(service, entries.get_name(found.key), found.value, given) is not None:
                 raise ConflictError(
                     f"{found.key} has different values in these files; nothing was imported",
@@ -133,12 +133,14 @@ def plan_encrypted(
     manifest = declare_variables(target, _draft_declarations(chosen), profiles) if chosen else None
     beside = [] if manifest is None else [manifest]
     if beside and target.file is None and target.service != shared:
-        beside += filter(None, [record_of(target.folder, target.service)])
-    edit, jobs = Edit(os.urandom(8).hex(), {}), dict[str | None, Job]()
+        beside += filter(None, [plan_service_record(target.folder, target.service)])
+    edit, jobs = PrecomputedEdit(os.urandom(8).hex(), {}), dict[str | None, MigrationJob]()
     advice = "overwrite the stored values (force=True), or skip a variable (without=NAME)"
     for mode, values in chosen.items():
         own = () if jobs else beside
-        jobs[mode] = Job(target.name_service(mode), values, Treatment.REPLACE, beside=own, advice=advice, edit=edit)
+        jobs[mode] = MigrationJob(
+            target.name_service(mode), values, FileTreatment.REPLACE, beside=own, advice=advice, edit=edit
+        )
     return EncryptedPlan(target, jobs, skipped, manifest)
 
 
@@ -153,7 +155,7 @@ def check_encrypted(operations: Operations, plan: EncryptedPlan, warn: Callable[
         yield from check_stored(operations, plan.target.folder, [mode] if mode else [], values, warn)
 
 
-def _find_obstacle(found: Found, target: Target) -> str | None:
+def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
     """Why `run` could not deliver a value, as a clause."""
     declaration = target.declarations.get(found.key)
     checks = {
@@ -168,9 +170,13 @@ def _find_obstacle(found: Found, target: Target) -> str | None:
         return None
     if not found.value:
         return None if declaration.default == "" else "it is empty, and the store cannot hold an empty value"
-    if target.project.manifest.keeper(declaration) is None or not delivered.is_whole(declaration) or declaration.file:
+    if (
+        target.project.manifest.find_writable_source(declaration) is None
+        or not delivered.is_delivered_as_stored(declaration)
+        or declaration.file
+    ):
         return "factorywager.toml declares a different source or delivery method for it"
-    problem = problem_of(declaration, Secret(found.value))
+    problem = find_value_problem(declaration, Secret(found.value))
     return problem and f"factorywager.toml would reject it: the value {problem}"
 
 

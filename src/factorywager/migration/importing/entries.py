@@ -7,44 +7,46 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, CorruptError
-from ...formats.found import Found
+from ...formats.found import FoundValue
 from ...model import Ref, standard_names
 from ...model.reference import is_reference, parse
 from ...project import other_names
 from ...project.dotenv.lines import name_shadowed_entry
-from ...project.outcome import revealed
+from ...project.outcome import reveal_and_wipe
 from ..checkout import load_project, open_resolver
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
     from ...project.dotenv.layout import DotenvFile
-    from .targets import Target
+    from .targets import ImportTarget
 
-UNREAD: Final = "unread-value"  # stands in for an earlier secret that is protected, missing or out of reach
+UNREAD_VALUE: Final = "unread-value"  # stands in for an earlier secret that is protected, missing or out of reach
 
 
-class Entries:
+class EntryNamer:
     """Names entries, so that no two variables share one, and finds those of earlier imports."""
 
-    def __init__(self, operations: Operations, target: Target) -> None:
+    def __init__(self, operations: Operations, target: ImportTarget) -> None:
         self._operations = operations
         self._target = target
         self._names = {name: each.entry for name, each in target.declarations.items()}
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
         self.protected: set[str] = set()  # the variables that `list_earlier` has found to be protected
 
-    def name_all(self, service: str, founds: Sequence[Found], file: DotenvFile) -> Flow[None]:
+    def name_all(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
         texts = {line.name: line.text for line in file.lines.values() if line.form != "value" and not line.is_shadowed}
-        texts |= {found.key: found.value for found in founds}
+        texts |= {found.key: found.value for found in values}
         new = [name for name in texts if name not in self._names]
-        former = yield from other_names.named_then(self._operations, service, new)  # of version 1.3.8
+        former = yield from other_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
         spelled = yield from other_names.select_own_spellings(self._operations, service, new)
         former = {name: name for name in spelled} | former
         taken = set(self._names.values())
         for name in new:
-            entry = _find_entry(texts[name], service) or former.get(name) or standard_names.name_of(service, name)
+            entry = (
+                _find_entry(texts[name], service) or former.get(name) or standard_names.name_for_variable(service, name)
+            )
             self._names[name] = name if entry in taken else entry
             taken.add(self._names[name])
 
@@ -57,11 +59,11 @@ class Entries:
         other, owner = self._claims.setdefault((service, entry), (value, file))
         return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
 
-    def list_earlier(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[Found, str]]]:
+    def list_earlier(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[FoundValue, str]]]:
         """The variable and the entry of each comment or reference in a file.  It never prompts.
 
-        Each has the value that `run` delivers, or else `UNREAD`.  Those of a manifest without ``[dotenv]`` stay as they
-        are.  Those that it does not declare count if their entry exists.
+        Each has the value that `run` delivers, or else `UNREAD_VALUE`.  Those of a manifest without ``[dotenv]`` stay
+        as they are.  Those that it does not declare count if their entry exists.
         """
         target = self._target
         governed, own = set(target.table.variables), target.written.get("secrets", {})
@@ -80,9 +82,9 @@ class Entries:
             with closing(open_resolver(self._operations.locked(), project)) as resolver, suppress(ArgumentValueError):
                 outcomes = yield from resolver.resolve_all(names, unlock=False)
                 self.protected.update(name for name, each in outcomes.items() if each.is_protected)
-                values = revealed(outcomes)
+                values = reveal_and_wipe(outcomes)
                 values = {name: values[name] for name in values if resolver.dotenv.is_stored(outcomes[name])}
-        return [(Found(name, values.get(name, UNREAD)), entry) for name, entry in entries.items()]
+        return [(FoundValue(name, values.get(name, UNREAD_VALUE)), entry) for name, entry in entries.items()]
 
 
 def _find_entry(text: str, service: str) -> str | None:

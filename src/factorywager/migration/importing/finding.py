@@ -13,29 +13,29 @@ from ...formats import sops
 from ...model.home import user_home
 from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
-from ...project.dotenv.layout import LONGEST, is_within
+from ...project.dotenv.layout import MAX_DOTENV_BYTES, is_within
 from ...project.location import USUAL_DOTENV
-from ...project.manifest_file import manifest_in
-from ...transports.files.reading import read_found
-from ...transports.git import committed_at
-from ...transports.repositories import list_search_path, top_of
+from ...project.manifest_file import find_manifest_in
+from ...transports.files.reading import read_regular_file
+from ...transports.git import read_committed_file
+from ...transports.repositories import find_worktree_root, list_search_path
 from .readers import is_project_folder
 
 if TYPE_CHECKING:
-    from .readers import Survey
+    from .readers import RepositorySurvey
 
 
 _APP_PARENTS: Final = frozenset({"apps", "packages", "services"})
 _APP_NAMES: Final = frozenset({"api", "backend", "client", "frontend", "server", "web"})
-_NO_APPS: Final = frozenset(
+_NON_APP_FOLDERS: Final = frozenset(
     {"test", "tests", "__tests__", "spec", "fixtures", "__fixtures__", "testdata", "examples", "templates", "samples"}
 )
-_MOST_NAMED: Final = 5  # files in a hint
+_MAX_FILES_IN_HINT: Final = 5  # files in a hint
 
 
 def find_top(folder: str) -> str | None:
     """The root of a folder's repository.  One that is or surrounds the folder's home directory does not count."""
-    top, home = top_of(folder), os.path.realpath(user_home() or os.sep)
+    top, home = find_worktree_root(folder), os.path.realpath(user_home() or os.sep)
     if top is None or is_home(top):
         return None
     return None if is_within(os.path.realpath(folder), home) and is_within(home, os.path.realpath(top)) else top
@@ -56,7 +56,7 @@ def locate_file(given: str) -> str:
     return real if top is not None and is_within(real, top) and is_dotenv_name(os.path.basename(real)) else path
 
 
-def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
+def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
     """The files of a bare `fw import`: ``.env`` and ``.env.local`` of a folder, and of the apps below it.
 
     Args:
@@ -73,7 +73,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
         for path in candidates:
             folder = os.path.dirname(path)
             is_wanted = is_app(folder) or find_owner(path, root) not in with_files
-            if is_wanted and (yield from committed_at(path, deadline)) is None:
+            if is_wanted and (yield from read_committed_file(path, deadline)) is None:
                 found.append(path)
     if found:
         return list(dict.fromkeys(found))
@@ -86,7 +86,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     if others:
         raise NotFoundError(
             "no .env or .env.local found in this folder",
-            hint=f"specify the files to import: `fw import {join_arguments(others[:_MOST_NAMED])}`",
+            hint=f"specify the files to import: `fw import {join_arguments(others[:_MAX_FILES_IN_HINT])}`",
         )
     raise NotFoundError(
         "no .env or .env.local found in this folder",
@@ -109,7 +109,7 @@ def is_app(folder: str) -> bool:
     """Whether a folder is a project of its own."""
     above, name = os.path.split(folder)
     is_named = name in _APP_NAMES or os.path.basename(above) in _APP_PARENTS
-    return is_named or is_project_folder(folder) or manifest_in(folder) is not None
+    return is_named or is_project_folder(folder) or find_manifest_in(folder) is not None
 
 
 def may_be_loaded(path: str) -> bool:
@@ -126,7 +126,9 @@ def _find_encrypted(folder: str) -> list[str]:
             path = os.path.join(folder, name)
             if name != sops.strip_marker(name) or name.startswith("secrets."):
                 with suppress(OSError):
-                    found += [os.path.relpath(path)] if sops.detect_type(read_found(path, LONGEST)) else []
+                    found += (
+                        [os.path.relpath(path)] if sops.detect_type(read_regular_file(path, MAX_DOTENV_BYTES)) else []
+                    )
     return found
 
 
@@ -134,7 +136,7 @@ def _is_candidate(path: str, root: str) -> bool:
     folder, name = os.path.split(path)
     if name not in USUAL_DOTENV or folder == root or not is_within(folder, root) or os.path.islink(path):
         return False
-    return os.path.isfile(path) and _NO_APPS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
+    return os.path.isfile(path) and _NON_APP_FOLDERS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
 
 
 def is_home(folder: str) -> bool:

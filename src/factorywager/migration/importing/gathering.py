@@ -1,4 +1,6 @@
-"""`gather`: read the files of an import, find their loaders, and group them by the manifest that they belong to."""
+"""`gather_input`: read the files of an import, find their loaders, and group them by the manifest that they
+belong to.
+"""
 
 from __future__ import annotations
 
@@ -10,27 +12,27 @@ from ...errors import FactoryWagerError
 from ...project import value_files
 from ...project.dotenv.layout import is_within
 from ...project.location import USUAL_DOTENV
-from ...transports.git import committed_at
+from ...transports.git import read_committed_file
 from .finding import find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
-from .readers import Survey
+from .readers import RepositorySurvey
 from .reading import ImportFile
-from .targets import Services, Target, find_target, load_project, settle_folder
+from .targets import ImportTarget, ServiceDefaults, choose_manifest_folder, find_project, find_target
 
 if TYPE_CHECKING:
     from ...flow import Deadline, Flow
     from ...project.value_files import ValueFile
 
 
-class Gathered(NamedTuple):
+class ImportInput(NamedTuple):
     """The input of an import.
 
     Attributes:
         root: the folder that lists the others as its members, or the only one.
     """
 
-    root: Target
-    folders: Sequence[tuple[Target, Sequence[ImportFile]]]
-    survey: Survey
+    root: ImportTarget
+    folders: Sequence[tuple[ImportTarget, Sequence[ImportFile]]]
+    survey: RepositorySurvey
 
     @property
     def files(self) -> list[ImportFile]:
@@ -38,9 +40,9 @@ class Gathered(NamedTuple):
         return [file for _, files in self.folders for file in files if file.takes]
 
 
-def gather(
-    named: Sequence[ValueFile], services: Services, deadline: Deadline, start: str = os.curdir
-) -> Flow[Gathered]:
+def gather_input(
+    named: Sequence[ValueFile], services: ServiceDefaults, deadline: Deadline, start: str = os.curdir
+) -> Flow[ImportInput]:
     """Gather the named files, or without any, the usual ones, for an import that runs in the folder ``start``.
 
     Raises:
@@ -48,8 +50,8 @@ def gather(
         ArgumentValueError: a manifest is not valid.
     """
     here = os.path.realpath(start)
-    project = load_project(here)
-    survey = Survey(find_top(here) or (here if project is None else project.root))
+    project = find_project(here)
+    survey = RepositorySurvey(find_top(here) or (here if project is None else project.root))
     sources = {locate_file(source.given or ""): source for source in named}
     if not named:
         has_own = any(is_within(path, here) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
@@ -58,27 +60,27 @@ def gather(
         tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == here]
         known = [os.path.normpath(os.path.join(here, file)) for table in tables for file in table.files]
         for path in (yield from find_files(here, survey, known, deadline)):
-            sources[path] = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+            sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
     owned: dict[str, dict[str, ValueFile]] = {}
     for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
         owned.setdefault(find_owner(path, here), {})[path] = source
     grouped: dict[str, dict[str, ValueFile]] = {}
     for folder, own in owned.items():
-        grouped.setdefault(settle_folder(folder, list(own.values())), {}).update(own)
+        grouped.setdefault(choose_manifest_folder(folder, list(own.values())), {}).update(own)
     root_folder = _find_root(here, list(grouped))
-    targets: dict[str, Target] = {}
+    targets: dict[str, ImportTarget] = {}
     for folder in dict.fromkeys([root_folder, *grouped]):
         taken = [each.service for each in targets.values()]
         targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken)
     folders = []
     for folder, own in grouped.items():
         folders.append((targets[folder], (yield from _read_files(targets[folder], own, survey, deadline))))
-    return Gathered(targets[root_folder], folders, survey)
+    return ImportInput(targets[root_folder], folders, survey)
 
 
-def find_other_files(gathered: Gathered, deadline: Deadline) -> Flow[list[str]]:
+def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str]]:
     """The dotenv files beside and below the imported ones that have secrets too, as the user would name them."""
-    from ..selection import looks_like
+    from ..selection import find_secret_reason
 
     taken = {file.source.path for file in gathered.files}
     found = []
@@ -87,10 +89,13 @@ def find_other_files(gathered: Gathered, deadline: Deadline) -> Flow[list[str]]:
         if not is_other or not os.path.isfile(path):
             continue
         try:
-            source = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+            source = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
         except FactoryWagerError:
             continue  # importing it says what is wrong
-        if any(looks_like(source, each) for each in source.found) and (yield from committed_at(path, deadline)) is None:
+        if (
+            any(find_secret_reason(source, each) for each in source.found)
+            and (yield from read_committed_file(path, deadline)) is None
+        ):
             found.append(source.given or "")
     return found
 
@@ -98,7 +103,7 @@ def find_other_files(gathered: Gathered, deadline: Deadline) -> Flow[list[str]]:
 def _find_root(here: str, folders: Sequence[str]) -> str:
     """The folder that gets the apps among these as members."""
     first = folders[0]
-    above = load_project(os.path.dirname(first)) if len(folders) == 1 else None
+    above = find_project(os.path.dirname(first)) if len(folders) == 1 else None
     if above is not None and (above.manifest.members or above.manifest.dotenvs):
         return above.directory if is_app(first) and may_include(above.directory, first) else first
     is_below = any(may_include(here, folder) for folder in folders)
@@ -106,7 +111,7 @@ def _find_root(here: str, folders: Sequence[str]) -> str:
 
 
 def _read_files(
-    target: Target, own: dict[str, ValueFile], survey: Survey, deadline: Deadline
+    target: ImportTarget, own: dict[str, ValueFile], survey: RepositorySurvey, deadline: Deadline
 ) -> Flow[list[ImportFile]]:
     """The files to import, and those whose lines or loaders matter for them."""
     earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files]
@@ -114,9 +119,9 @@ def _read_files(
     sources = dict(own)
     for path in (*earlier, *weaker):
         if os.path.isfile(path) and os.path.realpath(path) not in {source.path for source in sources.values()}:
-            sources[path] = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+            sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
     files = []
     for path, source in sorted(sources.items()):
-        committed = yield from committed_at(path, deadline)
+        committed = yield from read_committed_file(path, deadline)
         files.append(ImportFile(path, source, survey.find_readers(path), committed, path in own))
     return files

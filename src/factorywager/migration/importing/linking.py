@@ -8,27 +8,27 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError
 from ...model import Ref
-from ...model.reference import written
+from ...model.reference import format_reference
 from ...project.dotenv.file_names import LOCAL_SUFFIX, parse_mode
 from ...project.dotenv.forms import choose_form
 from ...project.dotenv.layout import DotenvFile, is_within
 from ...project.dotenv.lines import make_reference
 from ...project.dotenv.loaders import TURBO
-from ...project.dotenv.values import is_sample, list_parts
+from ...project.dotenv.values import is_sample, list_used_variables
 from ...project.manifest_file import ManifestChange
-from ...transports.git import committed_at
+from ...transports.git import read_committed_file
 from ..drafts import read
 from .rewriting import replace_lines
 
 if TYPE_CHECKING:
     from ...flow import Deadline, Flow
-    from ...project.dotenv.layout import Layout
+    from ...project.dotenv.layout import DotenvLayout
     from ...project.manifest.compiled import Manifest
 
 _EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
 
 
-def plan_copies(layout: Layout) -> list[tuple[str, ManifestChange]]:
+def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
     """The missing files that have an example, each after the example's path."""
     return [
         (example, ManifestChange(path, None, raw))
@@ -37,7 +37,7 @@ def plan_copies(layout: Layout) -> list[tuple[str, ManifestChange]]:
     ]
 
 
-def list_example_only(layout: Layout) -> Iterator[tuple[str, str, list[str]]]:
+def list_example_only(layout: DotenvLayout) -> Iterator[tuple[str, str, list[str]]]:
     """Yield each imported file whose example has undeclared variables that it lacks, that example, and their names."""
     for path, example in _find_examples(layout).items():
         sample = layout.read_file(example)
@@ -49,11 +49,11 @@ def list_example_only(layout: Layout) -> Iterator[tuple[str, str, list[str]]]:
             yield path, example, names
 
 
-def plan_blanks(layout: Layout, names: Iterable[str], deadline: Deadline) -> Flow[ManifestChange | None]:
+def plan_blanks(layout: DotenvLayout, names: Iterable[str], deadline: Deadline) -> Flow[ManifestChange | None]:
     """The change that gives skipped secrets an empty line, so that `run` does without them."""
-    lacking = [name for name in names if name in layout.table.variables and layout.find_home(name) is None]
+    lacking = [name for name in names if name in layout.table.variables and layout.find_primary_file(name) is None]
     for path in _list_paths(layout, None) if lacking else ():
-        if _is_own(layout, path) and (yield from committed_at(path, deadline)) is None:
+        if _is_own(layout, path) and (yield from read_committed_file(path, deadline)) is None:
             raw = _read_editable(os.path.realpath(path))
             text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
             lines = [text.removesuffix(newline)] * bool(text) + [f"{name}=".encode() for name in lacking]
@@ -62,7 +62,7 @@ def plan_blanks(layout: Layout, names: Iterable[str], deadline: Deadline) -> Flo
 
 
 def plan_links(
-    layout: Layout, manifest: Manifest, stored: Mapping[str, str], wanted: Collection[str], deadline: Deadline
+    layout: DotenvLayout, manifest: Manifest, stored: Mapping[str, str], wanted: Collection[str], deadline: Deadline
 ) -> Flow[list[tuple[ManifestChange, list[str]]]]:
     """The changes that give stored secrets the lines that `import` would have left, each with its variables.
 
@@ -77,10 +77,10 @@ def plan_links(
     paths = [path for path in _list_paths(layout, mode) if _is_own(layout, path)]
     untracked = []
     for path in paths:
-        if (yield from committed_at(path, deadline)) is None:
+        if (yield from read_committed_file(path, deadline)) is None:
             untracked.append(layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {}))
     files = [file for file in layout.imported if file.path in paths]
-    parts = {part for file in files for line in file.lines.values() for part in list_parts(line.text)}
+    parts = {part for file in files for line in file.lines.values() for part in list_used_variables(line.text)}
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
     is_linked = any(line.form != "value" for file in untracked for line in file.lines.values())
     off = {name for file in untracked for name in (*file.disabled, *(file.lines if is_linked else ()))} - {*wanted}
@@ -93,8 +93,8 @@ def plan_links(
         if choice.form == "reference":
             texts.setdefault(file.real, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
         elif os.path.exists(file.path) or any(name in each.lines for each in files):
-            ref = Ref(manifest.home_of(name), manifest.declarations[name].entry)
-            texts.setdefault(file.real, {})[name] = written(ref, None)
+            ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
+            texts.setdefault(file.real, {})[name] = format_reference(ref, None)
     before = {path: _read_editable(path) for path in texts}
     return [
         (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))
@@ -111,7 +111,7 @@ def _read_editable(path: str) -> bytes | None:
     return raw
 
 
-def _find_examples(layout: Layout) -> dict[str, str]:
+def _find_examples(layout: DotenvLayout) -> dict[str, str]:
     """The example of each file that every mode loads, if it has one."""
     paths, found = _list_paths(layout, None), {}
     for path in paths:
@@ -123,14 +123,16 @@ def _find_examples(layout: Layout) -> dict[str, str]:
     return found
 
 
-def _has_only_samples(layout: Layout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]) -> bool:
+def _has_only_samples(
+    layout: DotenvLayout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]
+) -> bool:
     """Whether no line of a variable is `import`'s or the user's own; a tracked file only has defaults."""
     own = {file.path for file in untracked}
     lines = [(file.path in own, file.lines[name]) for file in files if name in file.lines]
     return all(line.form == "value" and (not is_own or is_sample(layout, line)) for is_own, line in lines)
 
 
-def _list_paths(layout: Layout, mode: str | None) -> list[str]:
+def _list_paths(layout: DotenvLayout, mode: str | None) -> list[str]:
     """The table's files of one mode, the strongest first."""
     paths = [layout.locate(file) for file in layout.table.files if parse_mode(os.path.basename(file)) == mode]
     return sorted(
@@ -138,6 +140,6 @@ def _list_paths(layout: Layout, mode: str | None) -> list[str]:
     )
 
 
-def _is_own(layout: Layout, path: str) -> bool:
+def _is_own(layout: DotenvLayout, path: str) -> bool:
     """Whether a path stays in the repository; a manifest or a link may name any file."""
     return is_within(os.path.realpath(path), layout.top)

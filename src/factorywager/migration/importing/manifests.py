@@ -10,21 +10,21 @@ from typing import TYPE_CHECKING, Any, Final
 from ...errors import ConflictError
 from ...model.ref import entry_name
 from ...project.dotenv.lines import name_shadowed_entry
-from ...project.location import NAME
-from ...project.manifest.team_source import with_team
-from ...project.manifest.writing import UnwritableError, add_declarations, set_keys, value
+from ...project.location import MANIFEST_NAME
+from ...project.manifest.team_source import add_team_source
+from ...project.manifest.writing import UneditableManifestError, add_declarations, format_toml_value, set_keys
 from ...project.manifest_file import ManifestChange
 from ...stores.team.file import FILE as TEAM_FILE
 
 if TYPE_CHECKING:
     from .planning import FolderPlan
-    from .targets import Target
+    from .targets import ImportTarget
 
 _HEAD: Final = "# The secrets that this project needs. Their values are not in this file, so commit it.\n"
 
 
 def draft_manifest(
-    target: Target, plan: FolderPlan | None, *, members: Sequence[str] = (), is_member: bool = False
+    target: ImportTarget, plan: FolderPlan | None, *, members: Sequence[str] = (), is_member: bool = False
 ) -> ManifestChange | None:
     """The new manifest of a folder; ``None`` if it stays as it is.
 
@@ -49,7 +49,7 @@ def draft_manifest(
 
 
 def declare_variables(
-    target: Target, declarations: Mapping[str, Mapping[str, Any]], profiles: Sequence[str]
+    target: ImportTarget, declarations: Mapping[str, Mapping[str, Any]], profiles: Sequence[str]
 ) -> ManifestChange | None:
     """The manifest with variables that no dotenv loader reads; ``None`` if it has them all.
 
@@ -68,31 +68,31 @@ def declare_variables(
     return _edit_manifest(target, edit)
 
 
-def _edit_manifest(target: Target, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
+def _edit_manifest(target: ImportTarget, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
     file = target.file
     text, below = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
     try:
         text = edit(text, below)
         if file is None and os.path.isfile(os.path.join(target.folder, TEAM_FILE)):
-            text = with_team(text)
-    except UnwritableError as error:
+            text = add_team_source(text)
+    except UneditableManifestError as error:
         raise ConflictError(
-            f"cannot update {NAME if file is None else file.shown}: {error}",
+            f"cannot update {MANIFEST_NAME if file is None else file.display_path}: {error}",
             hint="rewrite [project], [dotenv] and [secrets] as standard TOML tables with one key per line",
         ) from None
     if file is None:
-        return ManifestChange(os.path.join(target.folder, NAME), None, text.encode())
-    return None if text == file.text else file.changed(text)
+        return ManifestChange(os.path.join(target.folder, MANIFEST_NAME), None, text.encode())
+    return None if text == file.text else file.plan_change(text)
 
 
-def _begin_manifest(target: Target) -> str:
+def _begin_manifest(target: ImportTarget) -> str:
     last = target.service.rpartition("/")[2].rpartition(".")[2]
     name = re.sub(r"[^A-Za-z0-9_-]+", "-", last).strip("-") or "project"
-    service = "" if name == target.service else f"service = {value(target.service)}\n"
-    return f"{_HEAD}[project]\nname = {value(name)}\n{service}"
+    service = "" if name == target.service else f"service = {format_toml_value(target.service)}\n"
+    return f"{_HEAD}[project]\nname = {format_toml_value(name)}\n{service}"
 
 
-def _add_profiles(text: str, below: tuple[str, ...], target: Target, profiles: Sequence[str | None]) -> str:
+def _add_profiles(text: str, below: tuple[str, ...], target: ImportTarget, profiles: Sequence[str | None]) -> str:
     for profile in dict.fromkeys(profiles):
         if profile is not None and profile not in target.written.get("profiles", {}):
             text = set_keys(text, (*below, "profiles", profile), {"inherits": ["default"]})
@@ -113,12 +113,12 @@ def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
         keys["variables"] = list(dict.fromkeys([*(before or {}).get("variables", ()), *declarations]))
     text = _add_profiles(text, below, target, [move.file.mode for move in plan.moves])
     text = set_keys(
-        text, (*below, "dotenv"), {key: said for key, said in keys.items() if said or key in (before or {})}
+        text, (*below, "dotenv"), {key: setting for key, setting in keys.items() if setting or key in (before or {})}
     )
-    for name, said in declarations.items():
-        if name in own and bool(own[name].get("expand")) != ("expand" in said):
-            text = set_keys(text, (*below, "secrets", name), {"expand": "expand" in said})
-    new = {name: said for name, said in declarations.items() if name not in own}
+    for name, setting in declarations.items():
+        if name in own and bool(own[name].get("expand")) != ("expand" in setting):
+            text = set_keys(text, (*below, "secrets", name), {"expand": "expand" in setting})
+    new = {name: setting for name, setting in declarations.items() if name not in own}
     return add_declarations(text, new, below, compact=True) if new else text
 
 

@@ -9,27 +9,27 @@ from typing import TYPE_CHECKING, Final
 
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
-from ...project.demands import problem_of
+from ...project.demands import find_value_problem
 from ...project.dotenv.forms import choose_form
 from ...project.dotenv.loaders import LOADERS
-from ...project.dotenv.values import collect_parts
+from ...project.dotenv.values import collect_dependencies
 from ...project.manifest import delivered
-from ...transports.launch import LONGEST_TEXT
-from .reading import DOCKER
+from ...transports.launch import MAX_TEXT_LENGTH
+from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:
-    from ...project.dotenv.layout import Layout
-    from .choosing import Candidate
+    from ...project.dotenv.layout import DotenvLayout
+    from .choosing import ImportCandidate
     from .reading import ImportFile
-    from .targets import Target
+    from .targets import ImportTarget
 
 _REFERENCE_BYTES: Final = 32  # what the name of a reference's variable adds at most
 
 
 def find_reason_to_stay(
-    candidate: Candidate,
-    target: Target,
-    layout: Layout,
+    candidate: ImportCandidate,
+    target: ImportTarget,
+    layout: DotenvLayout,
     files: Sequence[ImportFile],
     *,
     is_part: bool,
@@ -50,11 +50,11 @@ def find_reason_to_stay(
 
 
 def _check_loaders(
-    candidate: Candidate, layout: Layout, files: Sequence[ImportFile], *, is_part: bool
+    candidate: ImportCandidate, layout: DotenvLayout, files: Sequence[ImportFile], *, is_part: bool
 ) -> Iterator[str]:
     file, name = candidate.file, candidate.name
     syntaxes = {each.syntax for each in file.loaders}
-    if [each.name for each in file.loaders] == [DOCKER]:
+    if [each.name for each in file.loaders] == [DOCKER_LOADER]:
         yield "docker --env-file reads only the file, and does not expand references"
     if is_part and "godotenv" in syntaxes:
         yield "another variable is built from it, and godotenv expands only values that are in the file"
@@ -62,7 +62,7 @@ def _check_loaders(
         yield "it is set on more than one line; remove the duplicates"
     if "\0" in candidate.found.value:
         yield "it contains a NUL character"
-    if len(f"{name}={candidate.found.value}".encode(errors="replace")) + _REFERENCE_BYTES > LONGEST_TEXT:
+    if len(f"{name}={candidate.found.value}".encode(errors="replace")) + _REFERENCE_BYTES > MAX_TEXT_LENGTH:
         yield "it is too large for an environment variable; put it in a file of its own, and set that file's path"
     for caveat in (caveat for reader in file.readers for caveat in reader.caveats if caveat.kind == "obstacle"):
         if re.match(caveat.references, f"{name}={candidate.found.value}", re.DOTALL):
@@ -73,32 +73,34 @@ def _check_loaders(
         weaker = file.path.removesuffix(".local")
         own = {each.name for each in file.loaders}
         theirs = {each.name for other in files if other.path == weaker for each in other.loaders}
-        is_set = any(each.path == weaker for each in layout.find_rivals(name, None))
+        is_set = any(each.path == weaker for each in layout.find_other_files(name, None))
         cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
         if is_set and theirs and (not own or (cannot_refer and not theirs <= own)):
             title = LOADERS[min(theirs - own)].title
             yield f"{title} reads only {os.path.relpath(weaker)}, which also sets it, and would get this value instead"
 
 
-def _check_manifest(candidate: Candidate, target: Target) -> Iterator[str]:
+def _check_manifest(candidate: ImportCandidate, target: ImportTarget) -> Iterator[str]:
     declaration = target.declarations.get(candidate.name)
     if is_dangerous(candidate.name) and declaration is None:
         yield "it controls which commands run or where they connect, so `fw run` can set it only after `fw allow`"
     if declaration is None or target.project is None:
         return
-    is_stored = target.project.manifest.keeper(declaration) is not None and delivered.is_whole(declaration)
+    is_stored = target.project.manifest.find_writable_source(
+        declaration
+    ) is not None and delivered.is_delivered_as_stored(declaration)
     is_text = not candidate.is_template and "\0" not in candidate.found.value
     if not is_stored or declaration.file is not None:
         yield "factorywager.toml declares a different source or delivery method for it"
-    elif is_text and (problem := problem_of(declaration, Secret(candidate.found.value))) is not None:
+    elif is_text and (problem := find_value_problem(declaration, Secret(candidate.found.value))) is not None:
         yield f"factorywager.toml would reject it: the value {problem}"
 
 
-def _check_template(candidate: Candidate, layout: Layout, *, is_shadowed: bool) -> Iterator[str]:
+def _check_template(candidate: ImportCandidate, layout: DotenvLayout, *, is_shadowed: bool) -> Iterator[str]:
     """`run` fills in the parts of a stored template before any loader runs, so each must have one value."""
     advice = "move the secret to a separate variable"
     if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
         yield f"it mixes a secret with other variables; {advice}"
-    for part in sorted(collect_parts(layout, candidate.reading.parts)):
-        if layout.loaders and (rivals := layout.find_rivals(part, layout.find_home(part))):
+    for part in sorted(collect_dependencies(layout, candidate.reading.parts)):
+        if layout.loaders and (rivals := layout.find_other_files(part, layout.find_primary_file(part))):
             yield f"it is built from {part}, which {os.path.relpath(rivals[0].path)} also sets; {advice}"

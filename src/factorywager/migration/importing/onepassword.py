@@ -16,16 +16,16 @@ from ...errors import (
     UnavailableError,
 )
 from ...formats import sops
-from ...formats.classification import suspect
+from ...formats.classification import find_suspicion
 from ...model.op_references import OP_REFERENCE, has_op_reference
 from ...model.shell import quote_argument
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...formats.found import Found
+    from ...formats.found import FoundValue
     from .reading import ImportFile
 
-REASON: Final = "a 1Password reference"
+OP_REASON: Final = "a 1Password reference"
 
 _VARIABLE: Final = re.compile(r"\\([$\\\"])|\$\{([A-Za-z_]\w*)(?::-([^}]*))?\}|\$([A-Za-z_]\w*)")
 _COMPLETE: Final = re.compile(r"op://[^/?]+(?:/[^/?]+){2,3}(?:\?[^/]+)?")
@@ -73,8 +73,8 @@ def find_op_values(files: Sequence[ImportFile], environment: Mapping[str, str]) 
             written = _read_written(file, found).strip("'\"")
             # a line that is built from ${NAME} can stay in the file, but not every loader expands $NAME
             if has_op_reference(written if "${" in written else text):
-                made = OpValue(file, found.key, text)
-                yield made._replace(problem=_find_problem(made, parts))
+                op_value = OpValue(file, found.key, text)
+                yield op_value._replace(problem=_find_problem(op_value, parts))
             known[found.key] = text
 
 
@@ -98,13 +98,13 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
         for reference in each.references:
             if reference in read:
                 continue
-            done = yield from run_user_program(
+            result = yield from run_user_program(
                 ["op", "read", "--no-newline", reference], timeout, at_terminal=at_terminal
             )
-            if done.status:
-                raise _explain_failure(each.name, reference, done.status, done.errors)
+            if result.status:
+                raise _explain_failure(each.name, reference, result.status, result.errors)
             try:
-                read[reference] = done.output.decode()
+                read[reference] = result.output.decode()
             except UnicodeDecodeError:
                 raise CorruptError(
                     f"the value of {each.name} in 1Password is not UTF-8 text",
@@ -124,13 +124,13 @@ def _check_value(read: OpValue) -> OpValue:
     return read
 
 
-def _read_written(file: ImportFile, found: Found) -> str:
+def _read_written(file: ImportFile, found: FoundValue) -> str:
     if not found.places:
         return found.value
     return file.source.raw[found.places[-1].begin : found.places[-1].end].decode().replace("\r\n", "\n")
 
 
-def _expand(file: ImportFile, found: Found, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
+def _expand(file: ImportFile, found: FoundValue, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
     """A value as ``op run`` reads it, and the variables that it is built from; ``None`` for one that is not set."""
     written, parts = _read_written(file, found), dict[str, str | None]()
     if "$" not in written:
@@ -150,17 +150,17 @@ def _expand(file: ImportFile, found: Found, known: Mapping[str, str]) -> tuple[s
     return _VARIABLE.sub(replace, written[1:-1] if written.startswith('"') else written), parts
 
 
-def _find_problem(made: OpValue, parts: Mapping[str, str | None]) -> str | None:
+def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | None:
     from ...project.needs.declaration_drafts import is_declarable
 
-    if not is_declarable(made.name):
+    if not is_declarable(op_value.name):
         return "its name is not valid in factorywager.toml"
-    references = made.references
+    references = op_value.references
     for name, value in parts.items():
         if value is None:
             return f"its 1Password reference needs ${name}, which is not set; set it, then import again"
         # a reference is shown to the user, and is an argument of op
-        if any(value in each for each in references) and suspect(name, value) is not None:
+        if any(value in each for each in references) and find_suspicion(name, value) is not None:
             return f"its 1Password reference is built from ${name}, which looks like a secret"
     if not references or not all(each.isprintable() and _COMPLETE.fullmatch(each) for each in references):
         return "its 1Password reference is invalid; expected op://VAULT/ITEM/FIELD or op://VAULT/ITEM/SECTION/FIELD"
@@ -171,13 +171,13 @@ def _find_problem(made: OpValue, parts: Mapping[str, str | None]) -> str | None:
 
 def _explain_failure(name: str, reference: str, status: int, errors: str) -> FactoryWagerError:
     failed = f"cannot read {name} from 1Password"
-    said = errors.replace(reference, "").lower()
-    if _NOT_FOUND.search(said):
+    message = errors.replace(reference, "").lower()
+    if _NOT_FOUND.search(message):
         return NotFoundError(
             f"{failed}: {reference} was not found",
             hint=f"check the reference and the account (OP_ACCOUNT), or add `--except {name}`",
         )
-    if _SIGNED_OUT.search(said):
+    if _SIGNED_OUT.search(message):
         sign_in = "op signin" if os.name == "nt" else "eval $(op signin)"
         return AuthenticationError(
             f"{failed}: op is not signed in, or was not authorized",

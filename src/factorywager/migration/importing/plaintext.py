@@ -8,31 +8,31 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...detection.heuristics import Look
-from ...detection.names import explains_random_value, named
+from ...detection.heuristics import Appearance
+from ...detection.names import classify_name, explains_random_value
 from ...errors import FactoryWagerError
 from ...flow import Deadline
-from ...formats.classification import CONFIGURATION, rate_randomness, suspect
+from ...formats.classification import CONFIGURATION, find_suspicion, rate_randomness
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
 from ...project import value_files
 from ...project.dotenv.file_names import is_copy
 from ...project.dotenv.values import is_sample
 from ...project.location import USUAL_DOTENV
-from ...transports.git import committed_at
-from ...transports.repositories import top_of
-from ..selection import looks_like
-from ..unparsed import unparsed_secrets
+from ...transports.git import read_committed_file
+from ...transports.repositories import find_worktree_root
+from ..selection import find_secret_reason
+from ..unparsed import find_unparsed_secrets
 from .cautions import join_names
-from .choosing import Candidate, judge_files
+from .choosing import ImportCandidate, judge_files
 from .reading import ImportFile
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...project.dotenv.layout import Layout
+    from ...project.dotenv.layout import DotenvLayout
     from ...project.value_files import ValueFile
 
-_SECONDS: Final = 10  # for reading one file, and its committed version
+_READ_TIMEOUT: Final = 10  # for reading one file, and its committed version
 _ENV_IN_NAME: Final = r"(?i)(?<![a-z])(?:env|dev\.vars)(?![a-z]|\.(?:py|[cm]?[jt]s|rb|php|go)\b)"
 # Files that projects use in place of .env, with their formats and the way out.
 _ALTERNATIVES: Final = (
@@ -41,7 +41,7 @@ _ALTERNATIVES: Final = (
 )
 
 
-def list_plaintext_warnings(layout: Layout) -> Flow[list[str]]:
+def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
@@ -57,7 +57,7 @@ def list_plaintext_warnings(layout: Layout) -> Flow[list[str]]:
         for file, names in _group_names(secrets)
     ]
     for file in files:
-        strays = unparsed_secrets(file.source) if file.takes else []
+        strays = find_unparsed_secrets(file.source) if file.takes else []
         if lines := [str(each.line) for each in strays if not file.is_line_committed(each.line)]:
             where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
             warnings.append(f"{file.shown} seems to have a secret in a comment or command ({where}); remove it by hand")
@@ -66,7 +66,7 @@ def list_plaintext_warnings(layout: Layout) -> Flow[list[str]]:
     return warnings + (yield from describe_leftovers(rest, layout))
 
 
-def describe_leftovers(candidates: Sequence[Candidate], layout: Layout) -> Flow[list[str]]:
+def describe_leftovers(candidates: Sequence[ImportCandidate], layout: DotenvLayout) -> Flow[list[str]]:
     """Warnings for what a bare `import` does not move: committed secrets, random settings, and other files.
 
     Args:
@@ -84,12 +84,12 @@ def describe_alternatives(folder: str) -> Flow[list[str]]:
     warnings = []
     for name, format_name, advice in _ALTERNATIVES:
         source = yield from _read_source(os.path.join(folder, name), format_name)
-        if source is not None and (names := [each.key for each in source.found if looks_like(source, each)]):
+        if source is not None and (names := [each.key for each in source.found if find_secret_reason(source, each)]):
             warnings.append(f"{source.given} has {join_names(names)} in plaintext; {advice}")
     return warnings
 
 
-def _describe_values(candidates: Sequence[Candidate], layout: Layout) -> Iterator[str]:
+def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout) -> Iterator[str]:
     committed = [each for each in candidates if each.is_committed and _is_movable_secret(each, layout)]
     for file, names in _group_names(committed):
         yield (
@@ -104,37 +104,37 @@ def _describe_values(candidates: Sequence[Candidate], layout: Layout) -> Iterato
         )
 
 
-def _is_movable_secret(candidate: Candidate, layout: Layout) -> bool:
+def _is_movable_secret(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     """Whether a value is a secret, and not a dummy that a test file, a commit or an override is expected to have."""
     if candidate.reason is None or is_reference(candidate.found.value) or _is_sample(candidate, layout):
         return False
     file, value = candidate.file, candidate.found.value
     if candidate.is_committed and not file.takes:  # test keys are often random, so only an issuer's shape counts
-        suspicion = suspect(candidate.name, value)
+        suspicion = find_suspicion(candidate.name, value)
         if suspicion is None or suspicion.token is None:
             return False
     is_pasted = file.takes and not candidate.is_committed and candidate.name not in layout.table.variables
     return is_pasted or candidate.looks_real
 
 
-def _is_random_setting(candidate: Candidate, layout: Layout) -> bool:
+def _is_random_setting(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     is_own = candidate.file.takes and not candidate.is_committed and candidate.why == CONFIGURATION
     if not is_own or candidate.reason is not None:
         return False
-    return rate_randomness(candidate.found.value) is Look.RANDOM and not _is_sample(candidate, layout)
+    return rate_randomness(candidate.found.value) is Appearance.RANDOM and not _is_sample(candidate, layout)
 
 
-def _is_identifier(candidate: Candidate) -> bool:
-    return named(candidate.name, candidate.found.value) is False and explains_random_value(candidate.name)
+def _is_identifier(candidate: ImportCandidate) -> bool:
+    return classify_name(candidate.name, candidate.found.value) is False and explains_random_value(candidate.name)
 
 
-def _is_sample(candidate: Candidate, layout: Layout) -> bool:
+def _is_sample(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     """Whether the example file has the value too."""
     lines = (file.lines.get(candidate.name) for file in layout.examples)
     return any(line is not None and line.text == candidate.reading.written for line in lines)
 
 
-def _describe_copies(folder: str, layout: Layout) -> Iterator[str]:
+def _describe_copies(folder: str, layout: DotenvLayout) -> Iterator[str]:
     """A copy may be cut off or in no loader's syntax, so it is not parsed strictly."""
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):
@@ -143,13 +143,13 @@ def _describe_copies(folder: str, layout: Layout) -> Iterator[str]:
                 continue
             file = layout.read_file(path)
             lines = [] if file is None else [line for line in file.lines.values() if line.form == "value"]
-            secrets = [line for line in lines if suspect(line.name, line.text.strip("'\"`"))]
+            secrets = [line for line in lines if find_suspicion(line.name, line.text.strip("'\"`"))]
             if names := [line.name for line in secrets if not is_sample(layout, line)]:
                 shown = os.path.relpath(path)
                 yield f"{shown} is a copy with {join_names(names)} in plaintext; delete it if you no longer need it"
 
 
-def _list_folders(layout: Layout) -> list[str]:
+def _list_folders(layout: DotenvLayout) -> list[str]:
     paths = map(layout.locate, layout.table.files)
     return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
 
@@ -157,8 +157,8 @@ def _list_folders(layout: Layout) -> list[str]:
 def _read_file(path: str, *, takes: bool) -> Flow[ImportFile | None]:
     with suppress(FactoryWagerError):
         if (source := (yield from _read_source(path, "dotenv"))) is not None:
-            in_git = top_of(os.path.dirname(path)) is not None
-            committed = (yield from committed_at(path, Deadline(_SECONDS))) if in_git else None
+            in_git = find_worktree_root(os.path.dirname(path)) is not None
+            committed = (yield from read_committed_file(path, Deadline(_READ_TIMEOUT))) if in_git else None
             return ImportFile(path, source, (), committed, takes)
     return None
 
@@ -167,12 +167,12 @@ def _read_source(path: str, format_name: str) -> Flow[ValueFile | None]:
     """``None`` for an encrypted file, a pipe, and a file that `import` would reject with its own message."""
     with suppress(FactoryWagerError):
         if os.path.isfile(path):
-            source = yield from value_files.read(os.path.relpath(path), format_name, Deadline(_SECONDS))
+            source = yield from value_files.read_value_file(os.path.relpath(path), format_name, Deadline(_READ_TIMEOUT))
             return None if source.is_encrypted else source
     return None
 
 
-def _group_names(candidates: Iterable[Candidate]) -> list[tuple[ImportFile, list[str]]]:
+def _group_names(candidates: Iterable[ImportCandidate]) -> list[tuple[ImportFile, list[str]]]:
     groups: dict[str, tuple[ImportFile, list[str]]] = {}
     for each in candidates:
         groups.setdefault(each.file.path, (each.file, []))[1].append(each.name)

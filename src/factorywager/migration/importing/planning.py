@@ -8,46 +8,46 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ConflictError
 from ...model import Ref
-from ...model.reference import is_reference, written
+from ...model.reference import format_reference, is_reference
 from ...project.dotenv.file_names import is_example
-from ...project.dotenv.forms import Choice, choose_form
-from ...project.dotenv.layout import DotenvFile, Layout, is_within
+from ...project.dotenv.forms import FormChoice, choose_form
+from ...project.dotenv.layout import DotenvFile, DotenvLayout, is_within
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.setters import search_setters
-from ...project.dotenv.values import Expander, collect_parts, unquote_template
-from ..plan import value_of
-from .choosing import Candidate, Wishes, list_candidates
-from .entries import UNREAD, Entries
+from ...project.dotenv.values import Expander, collect_dependencies, unquote_template
+from ..plan import read_value_to_store
+from .choosing import ImportCandidate, ImportSelection, list_candidates
+from .entries import UNREAD_VALUE, EntryNamer
 from .obstacles import find_reason_to_stay
-from .reading import DOCKER, ImportFile, list_dependents
+from .reading import DOCKER_LOADER, ImportFile, list_dependents
 from .rewriting import replace_lines, replace_values
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...formats.found import Found
+    from ...formats.found import FoundValue
     from ...operations import Operations
     from ...project.manifest.compiled import DotenvTable
     from .onepassword import OpValue
-    from .targets import Target
+    from .targets import ImportTarget
 
-_HARDEST: Final = "a=$(b)$&\\\\\r\n"  # a value that every loader alters if it alters any
+_WORST_CASE_VALUE: Final = "a=$(b)$&\\\\\r\n"  # a value that every loader alters if it alters any
 
 
-class Move(NamedTuple):
+class SecretMove(NamedTuple):
     """One secret that is in the store afterwards.
 
     Attributes:
         found: with the text that is stored.
         text: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
-        delivered: the value that programs get; `UNREAD` if an earlier import moved it, and it cannot be read now.
+        delivered: the value that programs get; `UNREAD_VALUE` if an earlier import moved it, and it cannot be read now.
         is_new: whether it leaves the file now; an earlier import moved it otherwise.
         is_displaced: whether an earlier secret goes to another entry now, because ``.env.local`` takes its own.
     """
 
     file: ImportFile
-    found: Found
+    found: FoundValue
     entry: str
     text: str
     delivered: str
@@ -77,11 +77,11 @@ class FolderPlan(NamedTuple):
         cautions: the variables that will behave differently, by a clause that says how.
     """
 
-    target: Target
+    target: ImportTarget
     files: Sequence[ImportFile]
     table: DotenvTable
-    moves: Sequence[Move]
-    left: Sequence[Candidate]
+    moves: Sequence[SecretMove]
+    left: Sequence[ImportCandidate]
     built: Sequence[str]
     contents: Mapping[str, bytes]
     replaces: frozenset[str]
@@ -91,12 +91,12 @@ class FolderPlan(NamedTuple):
         return f"FolderPlan({self.target.folder!r}, {len(self.moves)} secrets)"
 
 
-class Context(NamedTuple):
+class ImportContext(NamedTuple):
     """The settings that all folders of an import share.
 
     Attributes:
         top: the root of the repository, or else of the import.
-        dotenv_files: see `Survey.list_loadable_files`.
+        dotenv_files: see `RepositorySurvey.list_loadable_files`.
         provider: the store that comments name; ``None`` for the usual one.
         profile: that of files without a mode, if the user chose one.
         forced: the variables that move even if they then override another file.
@@ -104,7 +104,7 @@ class Context(NamedTuple):
     """
 
     operations: Operations
-    wishes: Wishes
+    wishes: ImportSelection
     top: str
     dotenv_files: Sequence[str]
     provider: str | None
@@ -114,7 +114,7 @@ class Context(NamedTuple):
 
 
 def plan_folder(
-    context: Context, target: Target, files: Sequence[ImportFile], siblings: Collection[str] | None
+    context: ImportContext, target: ImportTarget, files: Sequence[ImportFile], siblings: Collection[str] | None
 ) -> Flow[FolderPlan]:
     """The plan for one folder.
 
@@ -124,33 +124,37 @@ def plan_folder(
     Raises:
         ConflictError: a secret of an earlier import can no longer be delivered.
     """
-    planner = _Planner(context, target, files, siblings)
+    planner = _FolderPlanner(context, target, files, siblings)
     # The stronger files come first: a weaker one's lines depend on what is left in them.
     for file in sorted(files, key=lambda each: (each.mode is None, not each.path.endswith(".local"))):
         yield from planner.plan_file(file)
     return planner.finish()
 
 
-class _Planner:
+class _FolderPlanner:
     def __init__(
-        self, context: Context, target: Target, files: Sequence[ImportFile], siblings: Collection[str] | None
+        self,
+        context: ImportContext,
+        target: ImportTarget,
+        files: Sequence[ImportFile],
+        siblings: Collection[str] | None,
     ) -> None:
         self._context = context
         self._target = target
         self._files = files
         self._siblings = siblings
         self._contents: dict[str, bytes] = {}
-        self._moves: dict[tuple[str, str], Move] = {}  # by path and variable
-        self._left: list[Candidate] = []
+        self._moves: dict[tuple[str, str], SecretMove] = {}  # by path and variable
+        self._left: list[ImportCandidate] = []
         self._replaces: set[str] = set()
         self._cautions: dict[str, list[str]] = {}
         self._table = _draft_table(context, target, files)
-        self._original = self._layout = Layout(self._table, context.top)
+        self._original = self._layout = DotenvLayout(self._table, context.top)
         self._candidates = list_candidates(target, files, self._layout, context.wishes, context.op_values)
         self._readings = {each.name: each.reading for each in self._candidates if each.reading.parts}
         self._parts = {part for reading in self._readings.values() for part in reading.parts}
         self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}
-        self._entries = Entries(context.operations, target)
+        self._entries = EntryNamer(context.operations, target)
 
     def plan_file(self, file: ImportFile) -> Flow[None]:
         """Plan the values of one file, and the lines that an earlier import left in it."""
@@ -162,7 +166,7 @@ class _Planner:
         yield from self._entries.name_all(service, [each.found for each in wanted], indexed)
         for candidate in wanted:
             if is_reference(candidate.found.value):
-                value = yield from value_of(self._context.operations, candidate.found, follow=True)
+                value = yield from read_value_to_store(self._context.operations, candidate.found, follow=True)
                 if value is None:
                     self._left.append(
                         candidate._replace(reason=None, why="a reference", is_fixed=True, is_wanted=False)
@@ -179,18 +183,18 @@ class _Planner:
             raw = replace_lines(raw, relinked)
         if raw != file.source.raw:
             self._contents[indexed.real] = raw
-            self._layout = Layout(self._table, self._context.top, contents=self._contents)
+            self._layout = DotenvLayout(self._table, self._context.top, contents=self._contents)
 
     def finish(self) -> FolderPlan:
         """The plan, once all files are planned."""
         order = {file.path: at for at, file in enumerate(self._files)}
         moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
         stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
-        layout = Layout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
+        layout = DotenvLayout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
         expander, dependents = Expander(layout, {}, stored.get), list_dependents(self._readings, stored) - stored.keys()
         expands = not layout.loaders or any(each.expands for each in layout.loaders)
         built = [name for name in self._readings if expands and name in dependents and expander.read(name)]
-        names = collect_parts(layout, [*(move.found.key for move in moves), *built])
+        names = collect_dependencies(layout, [*(move.found.key for move in moves), *built])
         if not layout.loaders:  # `run` passes the settings on then, so their other files matter too
             names.update(name for file in layout.imported for name in file.lines)
         others = [
@@ -213,18 +217,18 @@ class _Planner:
             self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
         )
 
-    def _list_deep_setters(self, layout: Layout, secrets: Collection[str]) -> list[str]:
+    def _list_deep_setters(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
         """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
-        nearby, folder = Layout(self._table._replace(others=[]), self._context.top), self._target.folder
+        nearby, folder = DotenvLayout(self._table._replace(others=[]), self._context.top), self._target.folder
         paths = {
             path
             for name in {name for file in layout.imported for name in file.lines}
-            for path in layout.find_setters(name)
-            if (name in secrets or not is_test_path(path, folder)) and path not in nearby.find_setters(name)
+            for path in layout.find_default_setters(name)
+            if (name in secrets or not is_test_path(path, folder)) and path not in nearby.find_default_setters(name)
         }
         return sorted(os.path.relpath(path, folder) for path in paths)
 
-    def _plan_value(self, candidate: Candidate, indexed: DotenvFile, service: str) -> None:
+    def _plan_value(self, candidate: ImportCandidate, indexed: DotenvFile, service: str) -> None:
         name, found, file = candidate.name, candidate.found, candidate.file
         stronger = self._moves.get((file.path + ".local", name))
         value: str | None = found.value
@@ -243,7 +247,7 @@ class _Planner:
         if why is None and value:
             choice = self._choose_form(indexed, name, value)
             if choice.form == "value":
-                choice = self._override_rivals(indexed, name, value, choice)
+                choice = self._override_other_files(indexed, name, value, choice)
             why = choice.reason if choice.form == "value" else None
         if why is not None or not value:
             self._left.append(candidate._replace(why=why or "", is_fixed=True))
@@ -251,27 +255,27 @@ class _Planner:
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)
         entry = name_shadowed_entry(entry) if is_shadowed else entry
-        text = self._write(choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
-        self._moves[file.path, name] = Move(file, found, entry, text, value, True, is_shadowed, candidate.reason)
+        text = self._format_line_text(choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
+        self._moves[file.path, name] = SecretMove(file, found, entry, text, value, True, is_shadowed, candidate.reason)
 
-    def _plan_earlier(self, file: ImportFile, indexed: DotenvFile, found: Found, entry: str, service: str) -> None:
+    def _plan_earlier(self, file: ImportFile, indexed: DotenvFile, found: FoundValue, entry: str, service: str) -> None:
         """Adjust the line of a secret that is in the store already, as new files or loaders require."""
         name, line = found.key, indexed.lines[found.key]
         stronger = self._moves.get((file.path + ".local", name))
         is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
-        if is_displaced and found.value == UNREAD and name in self._entries.protected:
+        if is_displaced and found.value == UNREAD_VALUE and name in self._entries.protected:
             raise ConflictError(
                 f"{name} is protected, and {file.shown}.local sets it too; nothing was imported",
                 hint=f"store that value with `fw set {name}`, and remove it from the file",
             )
-        is_displaced = is_displaced and found.value != UNREAD
+        is_displaced = is_displaced and found.value != UNREAD_VALUE
         if is_displaced:  # .env.local takes the entry
             self._replaces.add(entry)
             entry = name_shadowed_entry(entry)
         # Without the value, a line changes only if that is safe for any value, or if `run` would fail otherwise.
-        choice = self._choose_form(indexed, name, _HARDEST if found.value == UNREAD else found.value)
-        if choice.form == "value" and found.value == UNREAD:
-            choice = self._choose_form(indexed, name, UNREAD)
+        choice = self._choose_form(indexed, name, _WORST_CASE_VALUE if found.value == UNREAD_VALUE else found.value)
+        if choice.form == "value" and found.value == UNREAD_VALUE:
+            choice = self._choose_form(indexed, name, UNREAD_VALUE)
         if choice.form == "value":
             raise ConflictError(
                 f"`fw run` can no longer provide {name} from {file.shown} as before: {choice.reason}",
@@ -283,40 +287,42 @@ class _Planner:
         is_shadowed, text = line.is_shadowed or is_displaced, ""
         if is_displaced or is_outdated or (choice.form == "reference" and not is_reference_):
             form = "reference" if is_reference_ else choice.form
-            text = self._write(form, name, Ref(service, entry), is_shadowed=is_shadowed)
-        self._moves[file.path, name] = Move(
+            text = self._format_line_text(form, name, Ref(service, entry), is_shadowed=is_shadowed)
+        self._moves[file.path, name] = SecretMove(
             file, found, entry, text, found.value, False, is_shadowed, is_displaced=is_displaced
         )
 
-    def _choose_form(self, file: DotenvFile, name: str, value: str, layout: Layout | None = None) -> Choice:
+    def _choose_form(self, file: DotenvFile, name: str, value: str, layout: DotenvLayout | None = None) -> FormChoice:
         is_shared = self._siblings is not None and name in self._siblings
         is_wanted = self._siblings is not None or name in self._parts
         return choose_form(layout or self._layout, file, name, value, is_wanted=is_wanted, is_shared=is_shared)
 
-    def _override_rivals(self, file: DotenvFile, name: str, value: str, choice: Choice) -> Choice:
+    def _override_other_files(self, file: DotenvFile, name: str, value: str, choice: FormChoice) -> FormChoice:
         """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
-        rivals = [os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)]
-        hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in rivals)])
+        other_files = [
+            os.path.relpath(each.path, self._target.folder) for each in self._layout.find_other_files(name, file)
+        ]
+        hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in other_files)])
         table = self._table._replace(hides=list(hides))
-        layout = Layout(table, self._context.top, contents=self._contents)
+        layout = DotenvLayout(table, self._context.top, contents=self._contents)
         forced = self._choose_form(file, name, value, layout)
         if forced.form == "value":
             return choice
         if name not in self._context.forced:
             return choice._replace(reason=f"{choice.reason}; if your app does not load that file, use `--only NAME`")
         self._table, self._layout = table, layout
-        return forced._replace(reason=f"the stored value now overrides {', '.join(rivals)}")
+        return forced._replace(reason=f"the stored value now overrides {', '.join(other_files)}")
 
-    def _write(self, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
+    def _format_line_text(self, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
         if form == "comment":
-            return written(ref, self._context.provider)
+            return format_reference(ref, self._context.provider)
         return make_reference(name, turbo=TURBO in self._table.loaders, shadowed=is_shadowed)
 
 
-def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
+def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[ImportFile]) -> DotenvTable:
     """Draft the table with these files, their loaders, and every file below that may set the same variables."""
     before, folder = target.table, target.folder
-    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
+    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER_LOADER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
     names = {*before.variables, *(found.key for file in files for found in file.source.found)}
     others = [path for path in context.dotenv_files if path.startswith(folder + os.sep)]

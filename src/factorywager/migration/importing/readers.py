@@ -12,12 +12,12 @@ from typing import Final, NamedTuple
 from ...project.dotenv.file_names import is_example
 from ...project.dotenv.loaders import LOADERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
-from .detection.mentions import Mention, find_mentions
+from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
-from .detection.tree import Caveat, Tree, Use, is_project_file, match_path
+from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
-_OUTSIDE: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
+_EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -26,7 +26,7 @@ _TOX_FILES: Final = {
 }
 
 
-class Reader(NamedTuple):
+class DotenvReader(NamedTuple):
     """One program that loads a dotenv file.
 
     Attributes:
@@ -40,23 +40,23 @@ class Reader(NamedTuple):
     caveats: Sequence[Caveat] = ()
 
 
-class Survey:
+class RepositorySurvey:
     """What one walk through a repository shows about its dotenv files.
 
     Args:
         top: the repository's root, or else the folder of the import; absolute.
 
     Attributes:
-        files: every dotenv file below it, absolute and sorted, including examples and links.  `Tree` says
+        files: every dotenv file below it, absolute and sorted, including examples and links.  `RepositoryTree` says
             which folders are skipped, and its module has the limits.
     """
 
     def __init__(self, top: str) -> None:
         self.top = top
-        self._tree = Tree(os.path.normpath(top))
+        self._tree = RepositoryTree(os.path.normpath(top))
         self.files: list[str] = self._tree.dotenv_files
-        self._runners: dict[str, list[Reader]] = {}
-        self._more_mentions: dict[str, Mapping[str, Sequence[Mention]]] = {}
+        self._runners: dict[str, list[DotenvReader]] = {}
+        self._more_mentions: dict[str, Mapping[str, Sequence[DotenvMention]]] = {}
 
     @property
     def is_partial(self) -> bool:
@@ -72,18 +72,18 @@ class Survey:
 
         return [path for path in self.files if not is_example(path) or is_loaded(path)]
 
-    def find_readers(self, path: str) -> list[Reader]:
+    def find_readers(self, path: str) -> list[DotenvReader]:
         """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""
         uses = [use for use in self._find_uses(path) if use.loader]
         known = [use for use in uses if use.loader != UNKNOWN]
-        readers: dict[str, Reader] = {}
+        readers: dict[str, DotenvReader] = {}
         for use in known or uses:
-            reader = readers.setdefault(use.loader, Reader(use.loader, use.evidence))
+            reader = readers.setdefault(use.loader, DotenvReader(use.loader, use.evidence))
             if use.caveat:
                 readers[use.loader] = reader._replace(caveats=[*reader.caveats, self._fill_in(use, use.caveat, path)])
         for mention in () if readers else self.find_mentions(path):
             if mention.path.rpartition(".")[2] in LANGUAGES:  # the app loads it in its own way
-                readers.setdefault(UNKNOWN, Reader(UNKNOWN, mention.path))
+                readers.setdefault(UNKNOWN, DotenvReader(UNKNOWN, mention.path))
         if readers:
             folders = {os.path.dirname(each) for each in (*self._list_names(path), *(use.evidence for use in uses))}
             for parent in (parent for folder in sorted(folders) for parent in self._tree.list_parents(folder)):
@@ -97,20 +97,20 @@ class Survey:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""
         uses = self._find_uses(path)
         # A container that gets a whole folder reads the file only if the app has a loader of its own.
-        has_own = any(use.loader and use.loader not in _OUTSIDE for use in uses)
+        has_own = any(use.loader and use.loader not in _EXTERNAL_LOADERS for use in uses)
         found = [self._fill_in(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.weak)]
         return list(dict.fromkeys(found))
 
-    def find_mentions(self, path: str) -> list[Mention]:
+    def find_mentions(self, path: str) -> list[DotenvMention]:
         """The places that use a file of any name, and that no known loader explains."""
         names = self._list_names(path)
         found = [each for name in sorted(names) for each in self._search_mentions(name).get(name, ())]
         named = {each.path for each in found}
         unknown = [use.evidence for use in self._find_uses(path) if use.loader == UNKNOWN and use.evidence not in named]
-        return sorted({*found, *map(Mention, unknown)})
+        return sorted({*found, *map(DotenvMention, unknown)})
 
     @cached_property
-    def _uses(self) -> Mapping[str, Sequence[tuple[int, Use]]]:
+    def _uses(self) -> Mapping[str, Sequence[tuple[int, LoaderUse]]]:
         """Each use with its rank, by the folders of its files."""
         uses = defaultdict(list)
         for rank, use in enumerate(find_uses(self._tree)):
@@ -133,10 +133,10 @@ class Survey:
         return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.weak}
 
     @cached_property
-    def _mentions(self) -> Mapping[str, Sequence[Mention]]:
+    def _mentions(self) -> Mapping[str, Sequence[DotenvMention]]:
         return find_mentions(self._tree, self.files, self._loading)
 
-    def _search_mentions(self, path: str) -> Mapping[str, Sequence[Mention]]:
+    def _search_mentions(self, path: str) -> Mapping[str, Sequence[DotenvMention]]:
         """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""
         if path in self._links.get(os.path.realpath(path), ()):
             return self._mentions
@@ -147,7 +147,7 @@ class Survey:
     def _list_names(self, path: str) -> set[str]:
         return {os.path.normpath(path), *self._links.get(os.path.realpath(path), ())}
 
-    def _find_uses(self, path: str) -> list[Use]:
+    def _find_uses(self, path: str) -> list[LoaderUse]:
         """The uses of a file.  A guess at the app's loader counts only if no such loader is certain."""
         ranked = {
             rank: use
@@ -155,21 +155,21 @@ class Survey:
             for rank, use in self._uses.get(os.path.dirname(name), ())
             if any(match_path(name, each) for each in use.paths)
         }
-        is_certain = any(use.loader and use.loader not in _OUTSIDE and not use.weak for use in ranked.values())
+        is_certain = any(use.loader and use.loader not in _EXTERNAL_LOADERS and not use.weak for use in ranked.values())
         return [use for _, use in sorted(ranked.items()) if not (use.loader and use.weak and is_certain)]
 
-    def _fill_in(self, use: Use, caveat: Caveat, path: str) -> Caveat:
+    def _fill_in(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
         evidence, file = os.path.relpath(use.evidence, self.top), os.path.relpath(path, self.top)
         return caveat._replace(text=caveat.text.format(evidence=evidence, file=file))
 
-    def _find_runners(self, folder: str) -> Iterator[Reader]:
+    def _find_runners(self, folder: str) -> Iterator[DotenvReader]:
         """The task runners of a folder that filter the environment."""
         for name in self._tree.folders.get(folder, ()):
             path = os.path.join(folder, name)
             if name in ("turbo.json", "turbo.jsonc") and not self._is_loose(path):
-                yield Reader(TURBO, path)
+                yield DotenvReader(TURBO, path)
             elif name in _TOX_FILES and re.search(_TOX_FILES[name], self._tree.read_text(path)):
-                yield Reader(TOX, path)
+                yield DotenvReader(TOX, path)
 
     def _is_loose(self, path: str) -> bool:
         """Whether a turbo.json leaves the filter off, and no script turns it on."""

@@ -7,18 +7,18 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...formats.classification import judge
+from ...formats.classification import judge_value
 from ...project.dotenv.file_names import parse_mode
-from ...project.dotenv.loaders import LOADERS, UNKNOWN, Loader
-from ...project.dotenv.values import list_parts
-from .spelling import read_spelling, reads_line
+from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
+from ...project.dotenv.values import list_used_variables
+from .spelling import parse_written_value, reads_line
 
 if TYPE_CHECKING:
-    from ...formats.found import Found
+    from ...formats.found import FoundValue
     from ...project.value_files import ValueFile
-    from .readers import Reader
+    from .readers import DotenvReader
 
-DOCKER: Final = "docker-env-file"  # it neither expands nor looks at the environment, so nothing can serve it
+DOCKER_LOADER: Final = "docker-env-file"  # it neither expands nor looks at the environment, so nothing can serve it
 
 _SUBSTITUTION: Final = re.compile(r"\$\{[^}]*\}|\$[A-Za-z_]\w*")
 _LINE_REST: Final = re.compile(rb"[^\r\n]*")
@@ -35,7 +35,7 @@ class ImportFile(NamedTuple):
 
     path: str
     source: ValueFile
-    readers: Sequence[Reader]
+    readers: Sequence[DotenvReader]
     committed: bytes | None
     takes: bool = True
 
@@ -50,10 +50,10 @@ class ImportFile(NamedTuple):
         return self.source.given or ""
 
     @property
-    def loaders(self) -> list[Loader]:
+    def loaders(self) -> list[DotenvLoader]:
         """Those that load it, without Docker's if there are others."""
         known = [LOADERS[each.loader] for each in self.readers if each.loader in LOADERS]
-        return [each for each in known if each.name != DOCKER] or known
+        return [each for each in known if each.name != DOCKER_LOADER] or known
 
     def is_line_committed(self, number: int) -> bool:
         """Whether git's last commit has this line too; the first is 1."""
@@ -61,7 +61,7 @@ class ImportFile(NamedTuple):
         return line in map(bytes.strip, (self.committed or b"").splitlines())
 
 
-class Reading(NamedTuple):
+class LineReading(NamedTuple):
     """How the loaders read one line.
 
     Attributes:
@@ -77,32 +77,34 @@ class Reading(NamedTuple):
     parts: Sequence[str] = ()
 
 
-def read_line(file: ImportFile, found: Found, loaders: Sequence[Loader], variables: Collection[str]) -> Reading:
+def read_line(
+    file: ImportFile, found: FoundValue, loaders: Sequence[DotenvLoader], variables: Collection[str]
+) -> LineReading:
     """Read one line as each loader does.  Without a known loader, it is read as python-dotenv does.
 
     Args:
         variables: those that the project's dotenv files set.
     """
     if not found.places:
-        return Reading("", found.value)
+        return LineReading("", found.value)
     raw, place = file.source.raw, found.places[-1]
     written = raw[place.begin : place.end].decode().replace("\r\n", "\n")
-    parts = [name for name in list_parts(written) if name in variables or f"${{{name}" in written]
+    parts = [name for name in list_used_variables(written) if name in variables or f"${{{name}" in written]
     loaders = [each for each in loaders if each.name != UNKNOWN]
     if len(loaders) > 1:  # make keeps quotes, and leaves them to the shell of a recipe
         loaders = [each for each in loaders if each.name != "make"]
     if not loaders:
-        return Reading(written, None if "${" in written else found.value, "it is built from other variables", parts)
+        return LineReading(written, None if "${" in written else found.value, "it is built from other variables", parts)
     start = max(raw.rfind(b"\n", 0, place.begin) + 1, 0)
     before = raw[start : place.begin].decode().rpartition("\r")[2].removeprefix("\ufeff")
     rest = _LINE_REST.match(raw, place.end)
     after = "" if rest is None else rest[0].decode()
-    values: dict[str, Loader] = {}
+    values: dict[str, DotenvLoader] = {}
     for loader in loaders:
         if not reads_line(loader, before, after):
-            return Reading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
-        if (value := read_spelling(loader, written)) is None:
-            return Reading(
+            return LineReading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
+        if (value := parse_written_value(loader, written)) is None:
+            return LineReading(
                 written,
                 None,
                 f"{loader.title} may alter the special characters in its value; {_advise(written)}",
@@ -111,20 +113,22 @@ def read_line(file: ImportFile, found: Found, loaders: Sequence[Loader], variabl
         values.setdefault(value, loader)
     if len(values) > 1:
         first, second, *_ = values.values()
-        return Reading(written, None, f"{first.title} and {second.title} read its value differently", parts)
-    return Reading(written, next(iter(values)), "", [name for name in parts if name in variables])
+        return LineReading(written, None, f"{first.title} and {second.title} read its value differently", parts)
+    return LineReading(written, next(iter(values)), "", [name for name in parts if name in variables])
 
 
 def has_own_secret(written: str) -> bool:
     """Whether a value that is built from others also has a secret in plaintext: ``postgres://app:hunter2@${HOST}``."""
     text = written.strip("'\"`")
-    if judge("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None:  # a placeholder, if it is the password
+    if (
+        judge_value("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None
+    ):  # a placeholder, if it is the password
         return True
     rest = _SUBSTITUTION.sub("", text)
-    return "://" not in rest and judge("", rest).suspicion is not None
+    return "://" not in rest and judge_value("", rest).suspicion is not None
 
 
-def list_dependents(readings: Mapping[str, Reading], names: Collection[str]) -> set[str]:
+def list_dependents(readings: Mapping[str, LineReading], names: Collection[str]) -> set[str]:
     """The variables that are built from one of these, directly or not."""
     users: dict[str, list[str]] = {}
     for name, reading in readings.items():

@@ -11,12 +11,12 @@ from ...project.dotenv.header import add_header
 from ...project.dotenv.lines import index_lines, list_disabled
 
 if TYPE_CHECKING:
-    from ...formats.found import Found
+    from ...formats.found import FoundValue
 
 _NEWLINE: Final = re.compile(rb"\r\n?|\n")
 
 
-def replace_values(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
+def replace_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> bytes:
     """The file with a reference (``${…}``) in place of each value, or with its line as a comment (``fw://…``).
 
     Earlier lines of the same variable would count from then on, so they become comments too.
@@ -49,11 +49,13 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
         glue = " " if text.startswith("#", line.span[1]) else ""
         parts += [text[at : line.span[0]], _format_line(line.name, texts[line.name], exported=line.exported), glue]
         at = line.span[1]
-    made = "".join([*parts, text[at:]])
+    rewritten = "".join([*parts, text[at:]])
     added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
-    if added and made and not made.endswith(("\n", "\r")):
-        made += newline
-    return add_header(BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode(errors="surrogateescape"))
+    if added and rewritten and not rewritten.endswith(("\n", "\r")):
+        rewritten += newline
+    return add_header(
+        BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([rewritten, *added]).encode(errors="surrogateescape")
+    )
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from ...project.dotenv.loaders import Loader
+    from ...project.dotenv.loaders import DotenvLoader
 
 
-class _Rule(NamedTuple):
+class _QuoteRule(NamedTuple):
     """How a loader reads the text between one kind of quotes.
 
     Attributes:
@@ -52,86 +52,99 @@ _RUBY: Final = r"\$[\w{(]|\\|\x00\(|\A\x00"
 _GO: Final = r"\$[A-Z0-9_{(]|\\"
 _COMPOSE: Final = r"\$|\\"
 
-_RULES: Final[Mapping[str, Mapping[str, _Rule]]] = {
-    "node": {_BARE: _Rule("#"), "'": _Rule(""), "`": _Rule(""), '"': _Rule(_NODE_DOUBLE, _list_escapes("n"))},
+_RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
+    "node": {
+        _BARE: _QuoteRule("#"),
+        "'": _QuoteRule(""),
+        "`": _QuoteRule(""),
+        '"': _QuoteRule(_NODE_DOUBLE, _list_escapes("n")),
+    },
     "env-cmd": {
-        _BARE: _Rule(r"#|\\\\|['\"]\Z", _list_escapes("n")),
-        "'": _Rule(r"\n|\\\\", _list_escapes("n")),
-        '"': _Rule(r"\n|\\\\", _list_escapes("n")),
+        _BARE: _QuoteRule(r"#|\\\\|['\"]\Z", _list_escapes("n")),
+        "'": _QuoteRule(r"\n|\\\\", _list_escapes("n")),
+        '"': _QuoteRule(r"\n|\\\\", _list_escapes("n")),
     },
     "expand": {
-        _BARE: _Rule(f"#|{_EXPANDED}", _DOLLAR),
-        "'": _Rule(_EXPANDED, _DOLLAR),
-        "`": _Rule(_EXPANDED, _DOLLAR),
-        '"': _Rule(f"{_NODE_DOUBLE}|{_EXPANDED}", _list_escapes("n$")),
+        _BARE: _QuoteRule(f"#|{_EXPANDED}", _DOLLAR),
+        "'": _QuoteRule(_EXPANDED, _DOLLAR),
+        "`": _QuoteRule(_EXPANDED, _DOLLAR),
+        '"': _QuoteRule(f"{_NODE_DOUBLE}|{_EXPANDED}", _list_escapes("n$")),
     },
     # No $: dotenv-cli 11 expands the whole environment, and Wrangler expands .env but not .dev.vars.
     "dotenv-cli": {
-        _BARE: _Rule(r"[#$]"),
-        "'": _Rule(r"\$"),
-        "`": _Rule(r"\$"),
-        '"': _Rule(rf"\$|{_NODE_DOUBLE}", _list_escapes("n")),
+        _BARE: _QuoteRule(r"[#$]"),
+        "'": _QuoteRule(r"\$"),
+        "`": _QuoteRule(r"\$"),
+        '"': _QuoteRule(rf"\$|{_NODE_DOUBLE}", _list_escapes("n")),
     },
     "dotenvx": {
-        _BARE: _Rule(f"#|{_EXPANDED}", _DOLLAR),
-        "'": _Rule(r"\\\$|\Aencrypted:"),
-        "`": _Rule(_EXPANDED, _DOLLAR),
-        '"': _Rule(_EXPANDED, _list_escapes("nrt$")),
+        _BARE: _QuoteRule(f"#|{_EXPANDED}", _DOLLAR),
+        "'": _QuoteRule(r"\\\$|\Aencrypted:"),
+        "`": _QuoteRule(_EXPANDED, _DOLLAR),
+        '"': _QuoteRule(_EXPANDED, _list_escapes("nrt$")),
     },
     "bun": {
-        _BARE: _Rule(f"#|{_BUN}", _DOLLAR),
-        "'": _Rule(_BUN, _DOLLAR),
-        "`": _Rule(_BUN, _DOLLAR),
-        '"': _Rule(_BUN, _list_escapes("nr$")),
+        _BARE: _QuoteRule(f"#|{_BUN}", _DOLLAR),
+        "'": _QuoteRule(_BUN, _DOLLAR),
+        "`": _QuoteRule(_BUN, _DOLLAR),
+        '"': _QuoteRule(_BUN, _list_escapes("nr$")),
     },
     "python": {
-        _BARE: _Rule(r"\$\{"),
-        "'": _Rule(r"\$\{", _list_escapes("\\'")),
-        '"': _Rule(r"\$\{", _list_escapes("\\'\"abfnrtv")),
+        _BARE: _QuoteRule(r"\$\{"),
+        "'": _QuoteRule(r"\$\{", _list_escapes("\\'")),
+        '"': _QuoteRule(r"\$\{", _list_escapes("\\'\"abfnrtv")),
     },
     "django-environ": {
-        _BARE: _Rule(""),
-        "'": _Rule(r'\n|\A"'),
-        '"': _Rule(r"\n|\\[^rnt]", _list_escapes("\\'\"$")),
+        _BARE: _QuoteRule(""),
+        "'": _QuoteRule(r'\n|\A"'),
+        '"': _QuoteRule(r"\n|\\[^rnt]", _list_escapes("\\'\"$")),
     },
     "decouple": {
-        _BARE: _Rule(r"['\"]\Z"),  # older versions of Starlette strip every quote from both ends
-        "'": _Rule(r'\n|\A"|"\Z'),
-        '"': _Rule(r"\n|\A'|'\Z"),
+        _BARE: _QuoteRule(r"['\"]\Z"),  # older versions of Starlette strip every quote from both ends
+        "'": _QuoteRule(r'\n|\A"|"\Z'),
+        '"': _QuoteRule(r"\n|\A'|'\Z"),
     },
-    "dotenvy": {_BARE: _Rule(r"[\s'\"$\\]", _DOLLAR), "'": _Rule(""), '"': _Rule(r"[$\\]", _DOTENVY)},
+    "dotenvy": {_BARE: _QuoteRule(r"[\s'\"$\\]", _DOLLAR), "'": _QuoteRule(""), '"': _QuoteRule(r"[$\\]", _DOTENVY)},
     "phpdotenv": {
-        _BARE: _Rule(r"[\s#]|\$\{|=\""),
-        "'": _Rule(r'\n|="'),
-        '"': _Rule(r"\$\{|\\|\n.*=\Z", _list_escapes('\\"$fnrtv')),
+        _BARE: _QuoteRule(r"[\s#]|\$\{|=\""),
+        "'": _QuoteRule(r'\n|="'),
+        '"': _QuoteRule(r"\$\{|\\|\n.*=\Z", _list_escapes('\\"$fnrtv')),
     },
     "symfony": {
-        _BARE: _Rule(rf"[\s'\"]|{_SYMFONY}", _DOLLAR),
-        "'": _Rule(""),
-        '"': _Rule(_SYMFONY, _list_escapes('"$nr')),
+        _BARE: _QuoteRule(rf"[\s'\"]|{_SYMFONY}", _DOLLAR),
+        "'": _QuoteRule(""),
+        '"': _QuoteRule(_SYMFONY, _list_escapes('"$nr')),
     },
     # Versions 2 and 3 disagree about \n, and the oldest have no multi-line values.
-    "ruby": {_BARE: _Rule(f"#|{_RUBY}", _DOLLAR), "'": _Rule(r"\n"), '"': _Rule(rf"\n|{_RUBY}", _list_escapes('"$'))},
-    "foreman": {_BARE: _Rule(""), "'": _Rule(r"\n"), '"': _Rule(r"\n|\\", _list_escapes('"$n'))},
+    "ruby": {
+        _BARE: _QuoteRule(f"#|{_RUBY}", _DOLLAR),
+        "'": _QuoteRule(r"\n"),
+        '"': _QuoteRule(rf"\n|{_RUBY}", _list_escapes('"$')),
+    },
+    "foreman": {_BARE: _QuoteRule(""), "'": _QuoteRule(r"\n"), '"': _QuoteRule(r"\n|\\", _list_escapes('"$n'))},
     # Older versions of Viper have no multi-line values, and split a value that has both \n and =.
     "gotenv": {
-        _BARE: _Rule(f"#|{_GO}", _DOLLAR),
-        "'": _Rule(r"\n|\\\$"),
-        '"': _Rule(rf"\n|\x01.*=|=.*\x01|{_GO}", _list_escapes('"$n')),
+        _BARE: _QuoteRule(f"#|{_GO}", _DOLLAR),
+        "'": _QuoteRule(r"\n|\\\$"),
+        '"': _QuoteRule(rf"\n|\x01.*=|=.*\x01|{_GO}", _list_escapes('"$n')),
     },
-    "godotenv": {_BARE: _Rule(_GO, _DOLLAR), "'": _Rule(""), '"': _Rule(rf"\x02\Z|{_GO}", _list_escapes('"$nr'))},
+    "godotenv": {
+        _BARE: _QuoteRule(_GO, _DOLLAR),
+        "'": _QuoteRule(""),
+        '"': _QuoteRule(rf"\x02\Z|{_GO}", _list_escapes('"$nr')),
+    },
     "compose": {
-        _BARE: _Rule(r"\$", {"$$": "$"}),
-        "'": _Rule(""),
-        '"': _Rule(_COMPOSE, {"$$": "$", **_list_escapes('"$nrt')}),
+        _BARE: _QuoteRule(r"\$", {"$$": "$"}),
+        "'": _QuoteRule(""),
+        '"': _QuoteRule(_COMPOSE, {"$$": "$", **_list_escapes('"$nrt')}),
     },
-    "docker": {_BARE: _Rule("")},
+    "docker": {_BARE: _QuoteRule("")},
     "shell": {
-        _BARE: _Rule(r"[^\w\x00!#%*+,./:=?@^-]", _DOLLAR),
-        "'": _Rule(""),
-        '"': _Rule(r"[$`]|\\\n", _list_escapes('\\"$`')),
+        _BARE: _QuoteRule(r"[^\w\x00!#%*+,./:=?@^-]", _DOLLAR),
+        "'": _QuoteRule(""),
+        '"': _QuoteRule(r"[$`]|\\\n", _list_escapes('\\"$`')),
     },
-    "make": {_BARE: _Rule(r"[#$]|\\\Z")},
+    "make": {_BARE: _QuoteRule(r"[#$]|\\\Z")},
 }
 
 # The syntaxes that reject a line, or read another name or value, if it has `export`, spaces around `=`, or a comment.
@@ -144,8 +157,8 @@ _WITH_GREEDY_QUOTES: Final = frozenset({"gotenv", "ruby"})  # a quote in the com
 _ASSIGNMENT: Final = re.compile(r"(?P<indent>[ \t]*)(?P<export>export )?\w+(?P<sign>[ \t]*=[ \t]*|: )")
 
 
-def reads_line(loader: Loader, before: str, after: str) -> bool:
-    """Whether a loader takes a line as an assignment of just the value that `read_spelling` gets.
+def reads_line(loader: DotenvLoader, before: str, after: str) -> bool:
+    """Whether a loader takes a line as an assignment of just the value that `parse_written_value` gets.
 
     Args:
         before: the line up to the value, such as ``export NAME=``.
@@ -165,7 +178,7 @@ def reads_line(loader: Loader, before: str, after: str) -> bool:
     )
 
 
-def read_spelling(loader: Loader, written: str) -> str | None:
+def parse_written_value(loader: DotenvLoader, written: str) -> str | None:
     """The value that a loader reads.
 
     Args:
@@ -193,5 +206,5 @@ def read_spelling(loader: Loader, written: str) -> str | None:
     return _PAIR.sub(lambda pair: rule.escapes.get(pair[0], pair[0]), text)
 
 
-def _mask_escape(pair: str, rule: _Rule) -> str:
+def _mask_escape(pair: str, rule: _QuoteRule) -> str:
     return _MASKS.get(rule.escapes[pair], _OTHER_MASK) if pair in rule.escapes else pair

@@ -1,4 +1,4 @@
-"""`Target`: the manifest and the service that a folder's secrets go to."""
+"""`ImportTarget`: the manifest and the service that a folder's secrets go to."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from ... import __version__
 from ...errors import ConflictError, NotFoundError
 from ...project.location import may_have_project
 from ...project.manifest.compiled import DotenvTable
-from ...project.manifest_file import ManifestFile, manifest_in
-from ...project.needs.declaration_drafts import Drafts
-from ...project.needs.initial import part_of
-from ...project.project import Project, load
+from ...project.manifest_file import ManifestFile, find_manifest_in
+from ...project.needs.declaration_drafts import DeclarationDrafts
+from ...project.needs.initial import name_subproject_service
+from ...project.project import Project, load_project
 from ..project import ProjectServices
 from .finding import is_app, may_include
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..notes import FileNote
 
 
-class Target(NamedTuple):
+class ImportTarget(NamedTuple):
     """One folder with a manifest, or about to get one.
 
     Attributes:
@@ -60,7 +60,7 @@ class Target(NamedTuple):
         return self.service if profile is None else f"{self.service}/{profile}"
 
 
-class Services(NamedTuple):
+class ServiceDefaults(NamedTuple):
     """The inputs for choosing a new manifest's service.
 
     Attributes:
@@ -73,20 +73,20 @@ class Services(NamedTuple):
     journals: Sequence[Journal[FileNote]]
 
 
-def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
+def find_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
     """The project that rules a folder; ``None`` if there is none."""
     if may_have_project(folder):
         with suppress(NotFoundError):
-            return load(folder, profiles, os.environ, __version__)
+            return load_project(folder, profiles, os.environ, __version__)
     return None
 
 
-def settle_folder(folder: str, sources: Sequence[ValueFile]) -> str:
+def choose_manifest_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     """The folder whose manifest gets these files' secrets.
 
     A folder below a project gets its own if it is an app, or if the project has other values of the same variables.
     """
-    project = load_project(folder)
+    project = find_project(folder)
     if project is None or is_app(folder):
         return folder
     table = next((each for each in project.manifest.dotenvs if each.directory == project.directory), None)
@@ -96,7 +96,9 @@ def settle_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     return folder if is_shared or (new and not may_include(project.directory, folder)) else project.directory
 
 
-def find_target(folder: str, sources: Sequence[ValueFile], services: Services, taken: Collection[str]) -> Target:
+def find_target(
+    folder: str, sources: Sequence[ValueFile], services: ServiceDefaults, taken: Collection[str]
+) -> ImportTarget:
     """The target of a folder.
 
     Args:
@@ -105,11 +107,11 @@ def find_target(folder: str, sources: Sequence[ValueFile], services: Services, t
     Raises:
         ConflictError: the user named a service, and the manifest has another one.
     """
-    project, file = load_project(folder), manifest_in(folder)
+    project, file = find_project(folder), find_manifest_in(folder)
     if project is not None:
         project.require_checked_out()
     if file is None or project is None:
-        return Target(folder, _choose_service(folder, sources, project, services, taken), project, None, {})
+        return ImportTarget(folder, _choose_service(folder, sources, project, services, taken), project, None, {})
     import tomllib
 
     written = tomllib.loads(file.text)
@@ -121,22 +123,26 @@ def find_target(folder: str, sources: Sequence[ValueFile], services: Services, t
             f"this project uses the service {service}, not {services.default}",
             hint="run the command without --service",
         )
-    return Target(folder, service, project, file, written)
+    return ImportTarget(folder, service, project, file, written)
 
 
 def _choose_service(
-    folder: str, sources: Sequence[ValueFile], above: Project | None, services: Services, taken: Collection[str]
+    folder: str, sources: Sequence[ValueFile], above: Project | None, services: ServiceDefaults, taken: Collection[str]
 ) -> str:
     known = ProjectServices.of([os.path.join(folder, ".env")], services.journals)
     service = services.default
     if not services.is_named:
-        drafts = Drafts(folder)  # references in the files show where their values are already
+        drafts = DeclarationDrafts(folder)  # references in the files show where their values are already
         for source in sources:
             if b"fw://" in source.raw:
-                drafts.read(source, example=False)
-        service = drafts.service() or known.proposed or service
+                drafts.add_value_file(source, example=False)
+        service = drafts.guess_service() or known.proposed or service
         if service in (known.own, services.default):
-            part = part_of(above.manifest, folder) if above and may_include(above.directory, folder) else None
+            part = (
+                name_subproject_service(above.manifest, folder)
+                if above and may_include(above.directory, folder)
+                else None
+            )
             service = part or known.own or services.default
     others = {*taken, *(() if above is None else [above.manifest.service, *_list_members(above, folder)])}
     parts = [re.sub(r"[^a-z0-9_-]+", "-", part.lower()) for part in reversed(folder.split(os.sep))]
@@ -148,4 +154,4 @@ def _choose_service(
 def _list_members(project: Project, besides: str) -> list[str]:
     """The services of a project's members."""
     folders = [each for each in project.manifest.members if each != besides and os.path.isdir(each)]
-    return [member.manifest.service for member in map(load_project, folders) if member is not None]
+    return [member.manifest.service for member in map(find_project, folders) if member is not None]

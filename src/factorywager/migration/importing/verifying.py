@@ -9,22 +9,22 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, LockedError, NotFoundError
 from ...formats import dotenv
 from ...model.dangerous_variables import is_dangerous
-from ...project.delivery import visible
-from ...project.dotenv.delivery import Delivery, Request
+from ...project.delivery import list_deliverable
+from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery
 from ...project.dotenv.forms import encode_value
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.loaders import LOADERS
-from ...project.inheritance import Inheritance
-from ...project.outcome import ValueStatus, revealed
-from ...transports.files.reading import text_of
+from ...project.inheritance import InheritedEnvironment
+from ...project.outcome import ValueStatus, reveal_and_wipe
+from ...transports.files.reading import decode_file_text
 from ..checkout import open_resolver
-from .entries import UNREAD
-from .targets import load_project
+from .entries import UNREAD_VALUE
+from .targets import find_project
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
-    from .planning import FolderPlan, Move
+    from .planning import FolderPlan, SecretMove
 
 
 def check_contents(plan: FolderPlan) -> None:
@@ -38,7 +38,7 @@ def check_contents(plan: FolderPlan) -> None:
         if after is None:
             continue
         moves = [move for move in plan.moves if move.file is file]
-        index = index_lines(text_of(file.source.raw))
+        index = index_lines(decode_file_text(file.source.raw))
         lines = {name: line for name, line in index.items() if line.form == "reference"}
         earlier = {move.found.key: move.delivered for move in moves if not move.is_new}
         given = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
@@ -66,7 +66,7 @@ def check_delivery(
     moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.text]
     for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.is_reference)]):
         try:
-            delivered, hidden = yield from _deliver(operations, folder, [mode] if mode else profiles, warn)
+            delivered, hidden = yield from _simulate_delivery(operations, folder, [mode] if mode else profiles, warn)
         except LockedError as error:
             if not error.is_protected:
                 raise
@@ -74,7 +74,12 @@ def check_delivery(
             continue
         for move in moves:
             is_due = move.file.mode == mode or (mode is None and move.is_reference)
-            if plan is not None and is_due and move.found.key not in hidden and not _arrives(plan, move, delivered):
+            if (
+                plan is not None
+                and is_due
+                and move.found.key not in hidden
+                and not _is_delivered(plan, move, delivered)
+            ):
                 raise ConflictError(
                     f"`fw run` would not give {move.found.key} the same value as {move.file.shown} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
@@ -89,7 +94,7 @@ def check_stored(
     Raises:
         ConflictError: a value differs.
     """
-    project = load_project(folder, profiles)
+    project = find_project(folder, profiles)
     assert project is not None  # its manifest was just written
     if project.manifest.needs_reason and operations.caller.reason is None:
         return
@@ -99,7 +104,7 @@ def check_stored(
         outcomes = yield from resolver.resolve_all([name for name in values if not is_dangerous(name)])
     finally:
         resolver.close()
-    found = revealed(outcomes)
+    found = reveal_and_wipe(outcomes)
     for name, outcome in outcomes.items():
         if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
             warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
@@ -114,46 +119,46 @@ def check_stored(
             )
 
 
-def _deliver(
+def _simulate_delivery(
     operations: Operations, folder: str, profiles: Sequence[str], warn: Callable[[str], None]
 ) -> Flow[tuple[dict[str, str], Collection[str]]]:
     """The variables for a caller that sets none, and the declarations that cannot be checked that way."""
-    project = load_project(folder, profiles)
+    project = find_project(folder, profiles)
     assert project is not None  # its manifest was just written
     manifest = project.manifest
     if manifest.needs_reason and operations.caller.reason is None:
         return {}, manifest.declarations
     resolver = open_resolver(operations, project)
     try:
-        names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
+        names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.by_name]
         # Each secret is checked in its own folder, and all apps together at the root.
         above = {name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables}
-        request = Request({}, warn, admits=lambda name: name not in above)
-        delivery = Delivery(resolver, request._replace(serves_members=project.directory == project.root))
-        outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
+        request = DeliveryRequest({}, warn, admits=lambda name: name not in above)
+        delivery = DotenvDelivery(resolver, request._replace(serves_members=project.directory == project.root))
+        outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
         names = [name for name in names if name not in protected]  # their writes were verified
-        required = delivery.excuse(outcomes)
+        required = delivery.relax_requirements(outcomes)
         missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
         try:
             resolver.require({name: each for name, each in required.items() if name in names}, at_run=False)
         except NotFoundError:
             pass  # it was missing before the import, too
         finally:
-            values = revealed(outcomes)
-        own = Inheritance(os.environ, project).own
+            values = reveal_and_wipe(outcomes)
+        own = InheritedEnvironment(os.environ, project).own
         if missing := [name for name in missing if name not in own]:
             warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
-        yield from delivery.arrange({name: value for name, value in values.items() if name not in above})
+        yield from delivery.compute_variables({name: value for name, value in values.items() if name not in above})
     finally:
         resolver.close()
     return delivery.variables, manifest.declarations.keys() - set(names)
 
 
-def _arrives(plan: FolderPlan, move: Move, variables: dict[str, str]) -> bool:
+def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str]) -> bool:
     name = move.found.key
     declared = plan.target.declarations.get(name)
-    if not move.is_new and (move.delivered == UNREAD or (declared is not None and declared.expand)):
+    if not move.is_new and (move.delivered == UNREAD_VALUE or (declared is not None and declared.expand)):
         return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
         loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]

@@ -11,14 +11,14 @@ from typing import Any, Final, NamedTuple
 
 from ...errors import CorruptError
 from ...formats import json_text, toml
-from ...formats.document import Document, Path
-from ...formats.found import ends_with
+from ...formats.document import Document, KeyPath
+from ...formats.found import path_ends_with
 from ...formats.json_editing import edit_values, load_json
-from ...formats.names import shown_alone
+from ...formats.names import make_display_key
 from ...model.home import user_home
-from ...project.value_files import LONGEST
-from ...transports.files.reading import read_found
-from ...transports.repositories import top_of
+from ...project.value_files import MAX_FILE_BYTES
+from ...transports.files.reading import read_regular_file
+from ...transports.repositories import find_worktree_root
 
 OTHER_AGENT: Final = "agent"
 
@@ -41,7 +41,7 @@ _TABLES: Final = (("mcpServers",), ("mcp_servers",), ("servers",), ("mcp", "serv
 _MARK: Final = re.compile(rb'"mcpServers"\s*:\s*\{|^\s*\[mcp_servers[].]', re.MULTILINE)
 
 
-class McpServer(NamedTuple):
+class McpServerEntry(NamedTuple):
     """One server's entry.
 
     Attributes:
@@ -50,7 +50,7 @@ class McpServer(NamedTuple):
     """
 
     name: str
-    path: Path
+    path: KeyPath
     entry: Mapping[str, Any]
 
     def __repr__(self) -> str:
@@ -77,7 +77,7 @@ class McpServer(NamedTuple):
         words = command if isinstance(command, list) else [command, *args] if isinstance(args, list) else []
         return words if words and words[0] and isinstance(words[0], str) else []
 
-    def locate_word(self, index: int) -> Path:
+    def locate_word(self, index: int) -> KeyPath:
         """The path of one of `words`."""
         if self.has_command_array:
             return (*self.path, "command", index)
@@ -110,7 +110,7 @@ class McpConfig(NamedTuple):
         home = os.path.realpath(user_home() or os.sep)
         if folder == home or name in (".claude.json", "claude_desktop_config.json", "User/mcp.json"):
             return None
-        if top_of(folder) not in (None, home, os.path.join(home, ".config")):
+        if find_worktree_root(folder) not in (None, home, os.path.join(home, ".config")):
             return folder
         inner = folder.removeprefix(home + os.sep)
         homes = [os.path.realpath(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
@@ -118,7 +118,7 @@ class McpConfig(NamedTuple):
         return None if is_settings or folder in homes or os.path.dirname(folder) in homes else folder
 
     @property
-    def servers(self) -> list[McpServer]:
+    def servers(self) -> list[McpServerEntry]:
         servers = list(_list_servers(self.root, (), ""))
         projects = self.root.get("projects")
         for folder, table in projects.items() if isinstance(projects, dict) else ():
@@ -136,12 +136,12 @@ class McpConfig(NamedTuple):
             return parse_config(text.encode(), self.given, is_toml=True)
         return self._replace(text=text, root=load_json(text))
 
-    def edit_servers(self, edits: Mapping[Path, Callable[[McpConfig], McpConfig]]) -> McpConfig:
+    def edit_servers(self, edits: Mapping[KeyPath, Callable[[McpConfig], McpConfig]]) -> McpConfig:
         """Apply to each server's entry its function.  The rest of a JSON file, which can be large, is parsed once."""
         if self.is_toml or not edits:
             return reduce(lambda config, edit: edit(config), edits.values(), self)
 
-        def edit_entry(path: Path, text: str) -> str:
+        def edit_entry(path: KeyPath, text: str) -> str:
             return edits[path](self.reparse(text)).text
 
         return self.reparse(edit_values(self.text, {path: partial(edit_entry, path) for path in edits}))
@@ -154,10 +154,10 @@ def is_mcp_file(path: str) -> bool:
     if _match_name(path)[1]:
         return True
     try:
-        raw = read_found(path, LONGEST)
+        raw = read_regular_file(path, MAX_FILE_BYTES)
     except OSError:
         return False
-    is_vscode = ends_with(path, "mcp.json", ".vscode/settings.json", "User/settings.json") and b'"servers"' in raw
+    is_vscode = path_ends_with(path, "mcp.json", ".vscode/settings.json", "User/settings.json") and b'"servers"' in raw
     return is_vscode or _MARK.search(raw) is not None
 
 
@@ -172,7 +172,7 @@ def parse_config(raw: bytes, given: str, *, is_toml: bool | None = None) -> McpC
     agent = "codex" if is_toml else _match_name(given)[1] or _match_name(os.path.realpath(given))[1] or OTHER_AGENT
     if is_toml or not document.text.strip():
         return McpConfig(given, agent, document.text, is_toml, toml.parse_document(document))
-    if not isinstance(json_text.parsed(document)[0], dict):  # also explains a syntax error
+    if not isinstance(json_text.parse_json(document)[0], dict):  # also explains a syntax error
         raise CorruptError(f"{given}: expected a JSON object", hint="fix the file, then try again")
     return McpConfig(given, agent, document.text, False, load_json(document.text))
 
@@ -184,15 +184,15 @@ def list_project_configs(folder: str) -> list[str]:
 
 def _match_name(path: str) -> tuple[str, str | None]:
     """The longest known ending of a path, and its agent."""
-    name = max((name for name in _AGENTS if ends_with(os.path.abspath(path), name)), key=len, default="")
+    name = max((name for name in _AGENTS if path_ends_with(os.path.abspath(path), name)), key=len, default="")
     return name, _AGENTS.get(name)
 
 
-def _list_servers(root: object, above: Path, prefix: str) -> Iterator[McpServer]:
+def _list_servers(root: object, above: KeyPath, prefix: str) -> Iterator[McpServerEntry]:
     for keys in _TABLES:
         table = root
         for key in keys:
             table = table.get(key) if isinstance(table, dict) else None
         for name, entry in table.items() if isinstance(table, dict) else ():
             if isinstance(entry, dict) and (*keys, name) not in _TABLES:
-                yield McpServer(shown_alone(prefix + name), (*above, *keys, name), entry)
+                yield McpServerEntry(make_display_key(prefix + name), (*above, *keys, name), entry)

@@ -6,27 +6,27 @@ import os
 from typing import Final
 
 from ...model.settings import BROKER_ENV, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
-from ...tools.agent_variables import FORWARDED
-from ...tools.integrations.files import startable
+from ...tools.agent_variables import FORWARDED_VARIABLES
+from ...tools.integrations.files import require_in_path
 from .configs import McpConfig
-from .wrapping import STORE_LOCATORS, Launcher
+from .wrapping import STORE_LOCATORS, McpLauncher
 
 PROGRAM: Final = "fw"
 
 _KEY_FILES: Final = (VAULT_KEY_FILE.variable, VAULT_PASSPHRASE_FILE.variable)
 
 
-def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> Launcher:
+def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> McpLauncher:
     """The launcher for a file's servers.
 
     A project-level file is often committed, so it gets no personal path.  A user-level file gets this program's path,
     because desktop applications do not have the shell's `PATH`.
     """
-    launcher = Launcher(own_path if config.project is None else PROGRAM, ("--store", store) if store else ())
+    launcher = McpLauncher(own_path if config.project is None else PROGRAM, ("--store", store) if store else ())
     if config.agent == "codex":
         # The server inherits these, so proxies and cloud profiles are not among them; on Linux `run` recovers those.
         needed = {*STORE_LOCATORS, *_KEY_FILES, BROKER_ENV, "SYSTEMROOT", "APPDATA", "LOCALAPPDATA"}
-        return launcher._replace(forwarded=[name for name in FORWARDED if name in needed])
+        return launcher._replace(forwarded=[name for name in FORWARDED_VARIABLES if name in needed])
     if config.agent == "gemini" and (name := VAULT_KEY_FILE.variable) in os.environ:  # it drops names with KEY
         return launcher._replace(env={name: f"${{{name}:-}}"})
     if config.agent == "claude-desktop":  # it passes on little more than HOME and PATH, and expands nothing
@@ -41,4 +41,4 @@ def require_program() -> None:
     Raises:
         PlatformError: it is not in `PATH`.
     """
-    startable(f"{PROGRAM}.exe" if os.name == "nt" else PROGRAM, os.environ)
+    require_in_path(f"{PROGRAM}.exe" if os.name == "nt" else PROGRAM, os.environ)

@@ -10,23 +10,23 @@ from typing import Final, NamedTuple
 
 from ...errors import ConflictError, FactoryWagerError
 from ...formats import registry
-from ...formats.document import Path
-from ...formats.found import Found
+from ...formats.document import KeyPath
+from ...formats.found import FoundValue
 from ...model import Ref
-from ...model.reference import written
+from ...model.reference import format_reference
 from ...project.value_files import ValueFile
-from ..importing.targets import load_project
-from ..migrations import Job
-from ..plan import Edit, Treatment
+from ..importing.targets import find_project
+from ..migrations import MigrationJob
+from ..plan import FileTreatment, PrecomputedEdit
 from ..project import ProjectServices
 from ..selection import ChosenValue
 from .configs import McpConfig
 from .tokens import McpToken, find_server_path
-from .wrapping import Launcher, list_references, replace_ending, restore_values, wrap_server
+from .wrapping import McpLauncher, list_references, replace_ending, restore_values, wrap_server
 
 USER_SERVICE: Final = "user.mcp"
 
-_SHORTEST: Final = 8  # characters of a value whose copies are looked for; a shorter one matches by chance
+_MIN_VALUE_LENGTH: Final = 8  # characters of a value whose copies are looked for; a shorter one matches by chance
 
 
 class McpPlan(NamedTuple):
@@ -42,7 +42,7 @@ class McpPlan(NamedTuple):
     service: str
     moved: Sequence[McpToken]
     left: Sequence[McpToken]
-    job: Job | None
+    job: MigrationJob | None
 
 
 def name_service(project: str | None) -> str:
@@ -51,18 +51,18 @@ def name_service(project: str | None) -> str:
         return USER_SERVICE
     own = ProjectServices.of([os.path.join(project, ".env")], ()).proposed
     try:
-        loaded = load_project(project)
+        loaded = find_project(project)
     except FactoryWagerError:  # the servers do not depend on the manifest
         loaded = None
-    return f"{(loaded and loaded.manifest.service) or own or 'local.' + _spell_name(os.path.basename(project))}.mcp"
+    return f"{(loaded and loaded.manifest.service) or own or 'local.' + _slugify(os.path.basename(project))}.mcp"
 
 
-def plan_import(
+def plan_mcp_import(
     config: McpConfig,
     raw: bytes,
     tokens: Sequence[McpToken],
     service: str,
-    launcher: Launcher,
+    launcher: McpLauncher,
     batch: str,
     taken: set[str],
 ) -> McpPlan:
@@ -82,28 +82,28 @@ def plan_import(
     source = ValueFile(config.given, os.path.realpath(config.given), form, raw, ())
     taken |= {each.text for each in list_references(config)}
     chosen, values = [], {}
-    changes: dict[Path, list[tuple[McpToken, str]]] = {}  # by server
+    changes: dict[KeyPath, list[tuple[McpToken, str]]] = {}  # by server
     servers = {server.path for server in config.servers}
     for token in moved:
         parts = (config.agent, token.server, token.name)
-        name = first = ".".join(_spell_name(part) for part in parts)
+        name = first = ".".join(_slugify(part) for part in parts)
         number = 1
-        while (reference := written(Ref(service, name))) in taken:
+        while (reference := format_reference(Ref(service, name))) in taken:
             name = f"{first}-{(number := number + 1)}"
         taken.add(reference)
         values[reference] = token.value
-        chosen.append(ChosenValue(source, Found(token.label + name[len(first) :], token.value), name))
+        chosen.append(ChosenValue(source, FoundValue(token.label + name[len(first) :], token.value), name))
         changes.setdefault(find_server_path(servers, token.path), []).append((token, reference))
     new = config.edit_servers({path: partial(_wrap_tokens, path, own, launcher) for path, own in changes.items()})
     _check_servers(config, new, values)
     advice = "overwrite the stored value (force=True), or use a separate service for this file (service=NAME)"
-    edit = Edit(batch, {source.path or "": new.encode(raw)})
-    job = Job(service, chosen, Treatment.REPLACE, advice=advice, edit=edit)
+    edit = PrecomputedEdit(batch, {source.path or "": new.encode(raw)})
+    job = MigrationJob(service, chosen, FileTreatment.REPLACE, advice=advice, edit=edit)
     return McpPlan(config, service, moved, [*left, *_find_copies(new, moved, left)], job)
 
 
 def _wrap_tokens(
-    server: Path, changes: Sequence[tuple[McpToken, str]], launcher: Launcher, config: McpConfig
+    server: KeyPath, changes: Sequence[tuple[McpToken, str]], launcher: McpLauncher, config: McpConfig
 ) -> McpConfig:
     """Put references in place of one server's tokens, and start it through `fw run`."""
     for token, reference in changes:
@@ -111,7 +111,7 @@ def _wrap_tokens(
     return wrap_server(config, server, [token.path for token, _ in changes], launcher)
 
 
-def _spell_name(text: str) -> str:
+def _slugify(text: str) -> str:
     """A part of an entry's name that needs no percent-encoding, and has nothing that an agent would expand."""
     return re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:60] or "server"
 
@@ -134,6 +134,6 @@ def _find_copies(new: McpConfig, moved: Sequence[McpToken], left: Sequence[McpTo
     return [
         token._replace(problem="another copy of its value is still in the file; delete it")
         for token in moved
-        if token.reason and len(token.value) >= _SHORTEST and token.value in new.text
+        if token.reason and len(token.value) >= _MIN_VALUE_LENGTH and token.value in new.text
         if not any(token.value in other.value for other in left)
     ]

@@ -8,18 +8,18 @@ import shutil
 from collections.abc import Collection, Container, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from ...detection.names import named
-from ...detection.tokens import known
+from ...detection.names import classify_name
+from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError
-from ...formats.classification import is_value, suspect
-from ...formats.document import Path
-from ...formats.json_text import without_comments
-from ...formats.names import may_be_secret, shown_alone
+from ...formats.classification import find_suspicion, is_value
+from ...formats.document import KeyPath
+from ...formats.json_text import blank_comments
+from ...formats.names import make_display_key, may_be_secret
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
 from ...model.shell import chain_commands
 from .. import drafts
-from .configs import McpConfig, McpServer, is_mcp_file, list_project_configs, parse_config
+from .configs import McpConfig, McpServerEntry, is_mcp_file, list_project_configs, parse_config
 from .launching import PROGRAM
 from .wrapping import STORE_LOCATORS, read_wrapper
 
@@ -42,19 +42,19 @@ _WORD: Final = re.compile(r"""[^\s"',\[\]]+""")
 _NAMES_OF_VARIABLES: Final = frozenset({"bearer_token_env_var", "env_http_headers", "env_vars", "env_key", "inputs"})
 _REMOTE_KEYS: Final = frozenset({"url", "httpUrl", "serverUrl", "headers", "http_headers", "bearer_token"})
 
-_IN_PLACE: Final = (
+_ADVICE_TEMPLATE: Final = (
     "run `fw set --service my.logins NAME`, write {} in its place, "
     f"and start the agent with `{chain_commands('fw run -- {}', variables={'NAME': 'fw://my.logins/NAME'})}`"
 )
 _ADVICE: Final = {
-    "claude": _IN_PLACE.format("${NAME}", "claude"),
-    "cursor": _IN_PLACE.format("${env:NAME}", "cursor"),
-    "gemini": _IN_PLACE.format("${NAME}", "gemini"),
-    "opencode": _IN_PLACE.format("{env:NAME}", "opencode"),
-    "codex": _IN_PLACE.format('`bearer_token_env_var = "NAME"` or `env_http_headers`', "codex"),
+    "claude": _ADVICE_TEMPLATE.format("${NAME}", "claude"),
+    "cursor": _ADVICE_TEMPLATE.format("${env:NAME}", "cursor"),
+    "gemini": _ADVICE_TEMPLATE.format("${NAME}", "gemini"),
+    "opencode": _ADVICE_TEMPLATE.format("{env:NAME}", "opencode"),
+    "codex": _ADVICE_TEMPLATE.format('`bearer_token_env_var = "NAME"` or `env_http_headers`', "codex"),
     "vscode": "write ${input:NAME} in its place and declare a password input, which VS Code stores itself",
 }
-_BRIDGE: Final = "use OAuth, or connect through a local command such as mcp-remote and import again"
+_BRIDGE_ADVICE: Final = "use OAuth, or connect through a local command such as mcp-remote and import again"
 
 
 class McpToken(NamedTuple):
@@ -70,7 +70,7 @@ class McpToken(NamedTuple):
 
     server: str
     name: str
-    path: Path
+    path: KeyPath
     value: str
     reason: str | None
     problem: str | None = None
@@ -113,7 +113,7 @@ def find_tokens(
         only_servers: skip the agent's other state, such as its history, which can have megabytes.
     """
     tokens: list[McpToken] = []
-    servers, seen = config.servers, set[Path]()
+    servers, seen = config.servers, set[KeyPath]()
     for server in servers:
         if server.words:
             seen |= {server.locate_word(index) for index in range(len(server.words))}
@@ -128,12 +128,12 @@ def find_tokens(
     return [*tokens, *_find_in_comments(config)]
 
 
-def find_server_path(servers: Container[Path], path: Path) -> Path:
+def find_server_path(servers: Container[KeyPath], path: KeyPath) -> KeyPath:
     """The path of the server that a value belongs to; empty if there is none."""
     return next((path[:size] for size in range(2, len(path) + 1) if path[:size] in servers), ())
 
 
-def _find_in_command(config: McpConfig, server: McpServer, settings: Collection[str] | None) -> Iterator[McpToken]:
+def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collection[str] | None) -> Iterator[McpToken]:
     obstacle = _find_obstacle(config, server)
     for name, key, path, value in _list_passed(server):
         is_variable, problem = path[-2] == server.env_key and path[-1] == name, obstacle
@@ -153,10 +153,10 @@ def _find_in_command(config: McpConfig, server: McpServer, settings: Collection[
             problem = "the value is not valid text; fix it, then import again"
         elif path == server.locate_word(0):
             problem = obstacle or "it is part of the command's name; pass it in a variable, then import again"
-        yield McpToken(server.name, shown_alone(name), path, value, reason, problem)
+        yield McpToken(server.name, make_display_key(name), path, value, reason, problem)
 
 
-def _list_passed(server: McpServer) -> list[tuple[str, str, Path, str]]:
+def _list_passed(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
     """The server's variables and arguments: a name to show, a name to judge by, the path and the value."""
     words = server.words
     candidates = [
@@ -169,7 +169,7 @@ def _list_passed(server: McpServer) -> list[tuple[str, str, Path, str]]:
         if isinstance(word, str):
             name, value = option or (f"argument {index}" if index else "command"), word
             label = None if option in ("-c", "-lc") else _LABEL.match(word)  # a shell's script moves as a whole
-            if label and not may_be_secret(label[0].rstrip("=: ")) and not named(option.lstrip("-"), word):
+            if label and not may_be_secret(label[0].rstrip("=: ")) and not classify_name(option.lstrip("-"), word):
                 name, value = label["variable"] or label["header"] or label["option"], word[label.end() :]
             if not re.fullmatch(_OPTION, word):
                 candidates.append((name, "" if " " in name else name, server.locate_word(index), value))
@@ -179,7 +179,7 @@ def _list_passed(server: McpServer) -> list[tuple[str, str, Path, str]]:
     return candidates
 
 
-def _find_obstacle(config: McpConfig, server: McpServer) -> str | None:
+def _find_obstacle(config: McpConfig, server: McpServerEntry) -> str | None:
     """Why the server would not start through `fw run`."""
     program = server.words[0]
     first, _, rest = program.partition(" ")
@@ -199,7 +199,7 @@ def _find_obstacle(config: McpConfig, server: McpServer) -> str | None:
     return None
 
 
-def _judge_other(config: McpConfig, server: str, path: Path, inner: Path, value: str) -> Iterator[McpToken]:
+def _judge_other(config: McpConfig, server: str, path: KeyPath, inner: KeyPath, value: str) -> Iterator[McpToken]:
     """A value that is not passed to a command, so `fw run` cannot supply it."""
     name = next((key for key in reversed(inner) if isinstance(key, str)), "")
     reason = _judge(config, name, value)
@@ -214,15 +214,16 @@ def _judge_other(config: McpConfig, server: str, path: Path, inner: Path, value:
     elif server and inner[0] in _REMOTE_KEYS:
         is_fixed = config.agent == "codex" and inner[0] == "url"  # Codex expands nothing
         problem = (
-            f"a remote server has no command to wrap; {_BRIDGE if is_fixed else _ADVICE.get(config.agent, _BRIDGE)}"
+            "a remote server has no command to wrap; "
+            f"{_BRIDGE_ADVICE if is_fixed else _ADVICE.get(config.agent, _BRIDGE_ADVICE)}"
         )
     elif server and inner[0] in ("env", "environment"):
         problem = "it must be a string, and the server needs a `command`; fix the entry, then import again"
-    yield McpToken(server, shown_alone(name), path, value, reason, problem)
+    yield McpToken(server, make_display_key(name), path, value, reason, problem)
 
 
 def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
-    plain = config.text if config.is_toml else without_comments(config.text)
+    plain = config.text if config.is_toml else blank_comments(config.text)
     if plain == config.text and not config.is_toml:
         return
     for number, (line, code) in enumerate(zip(config.text.split("\n"), plain.split("\n"), strict=True), 1):
@@ -231,7 +232,7 @@ def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
         else:
             comment = "" if line == code else "".join(a if a != b else " " for a, b in zip(line, code, strict=True))
         pairs = re.findall(r"""([\w-]+)["']?\s*[:=,]\s*["']([^"']+)["']""", comment)
-        pairs += [("", word) for word in _WORD.findall(comment) if known(word) or "://" in word]
+        pairs += [("", word) for word in _WORD.findall(comment) if identify_token(word) or "://" in word]
         for name, value in pairs:
             if reason := _judge(config, name, value):
                 yield McpToken("", f"line {number}", (), value, reason, "a comment contains a secret; delete it")
@@ -249,24 +250,24 @@ def _remove_variables(config: McpConfig, value: str) -> str:
 def _judge(config: McpConfig, name: str, value: str) -> str | None:
     """Why a value looks like a secret.  Of one with variables, only the literal parts count."""
     for variable, default in _DEFAULT.findall(value):
-        if found := suspect(variable, default):
+        if found := find_suspicion(variable, default):
             return found.reason
     text = _SAMPLE.sub("\1", _remove_variables(config, value).strip().strip("\"'"))
     if SCHEME in text:
         return None
     if "\1" in text:
         if config.agent == "gemini" and re.search(r"\w\$[a-z0-9]", value):  # a password with a dollar sign
-            found = suspect(name, value)
+            found = find_suspicion(name, value)
         else:
-            found = suspect("", re.sub(r"(?<=://)\x01|(?<=@)\x01|(?<=/)\x01", "host", text).replace("\1", "xxx"))
+            found = find_suspicion("", re.sub(r"(?<=://)\x01|(?<=@)\x01|(?<=/)\x01", "host", text).replace("\1", "xxx"))
         return None if found is None or found.reason == "random" else found.reason
-    if found := suspect("api-key" if name == "--key" else name.lstrip("-"), text):
+    if found := find_suspicion("api-key" if name == "--key" else name.lstrip("-"), text):
         return found.reason
     reason = "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
     return reason if reason and is_value(name, text) else None
 
 
-def _list_scalars(value: object, path: Path) -> Iterator[tuple[Path, str]]:
+def _list_scalars(value: object, path: KeyPath) -> Iterator[tuple[KeyPath, str]]:
     if isinstance(value, dict | list):
         for key, each in value.items() if isinstance(value, dict) else enumerate(value):
             yield from _list_scalars(each, (*path, key))

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, CorruptError, FactoryWagerError
 from ...model.reference import parse
 from .. import drafts
-from ..write_back import DotenvFile, Mark, Place, WriteBack, describe_foreign_mark
+from ..write_back import FileWithStandIns, StandIn, StoredEntry, WriteBack, describe_foreign_stand_in
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .planning import name_service
 from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_ending, restore_values
 
 if TYPE_CHECKING:
-    from ...formats.document import Path
+    from ...formats.document import KeyPath
     from ...model import Secret
     from ..checkout import Checkout
     from ..notes import FileNote
@@ -39,7 +39,7 @@ def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> by
     return restore_values(present, values).encode(now)
 
 
-def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[WrappedReference, Path, str]]:
+def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[WrappedReference, KeyPath, str]]:
     """Each reference of a file, with the path and the text that it has without the import."""
     servers = {server.path: server for server in original.servers}
     for each in list_references(imported):
@@ -51,7 +51,7 @@ def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[
 
 def read_mcp_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[DotenvFile]:
+) -> list[FileWithStandIns]:
     """The named MCP configuration files, or else the project's, with a mark for each reference and no statements.
 
     Args:
@@ -68,12 +68,14 @@ def read_mcp_files(
                 place = _locate_entry(each)
                 # A cloned file can refer to any secret.
                 is_foreign = config.project is not None and place.ref.service != name_service(config.project)
-                marks.append(Mark(number, f"{each.name} ({each.server.name})", [place], is_foreign))
-            files.append(DotenvFile(path, raw, (), marks, None))
+                marks.append(StandIn(number, f"{each.name} ({each.server.name})", [place], is_foreign))
+            files.append(FileWithStandIns(path, raw, (), marks, None))
     return files
 
 
-def plan_mcp_write_back(file: DotenvFile, before: DotenvFile | None, stored: Mapping[Place, Secret]) -> WriteBack:
+def plan_mcp_write_back(
+    file: FileWithStandIns, before: FileWithStandIns | None, stored: Mapping[StoredEntry, Secret]
+) -> WriteBack:
     """A file from `read_mcp_files`, with the stored values in place of its references.
 
     Args:
@@ -84,7 +86,7 @@ def plan_mcp_write_back(file: DotenvFile, before: DotenvFile | None, stored: Map
     for mark in file.marks:
         place = mark.places[0]
         if mark.is_foreign:
-            problems[mark.variable] = describe_foreign_mark(mark)
+            problems[mark.variable] = describe_foreign_stand_in(mark)
             continue
         try:
             values[place] = bytes(stored[place].bytes).decode()
@@ -101,6 +103,6 @@ def plan_mcp_write_back(file: DotenvFile, before: DotenvFile | None, stored: Map
     return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)
 
 
-def _locate_entry(reference: WrappedReference) -> Place:
+def _locate_entry(reference: WrappedReference) -> StoredEntry:
     ref, store, _, _ = parse(reference.text)
-    return Place(store, ref)
+    return StoredEntry(store, ref)

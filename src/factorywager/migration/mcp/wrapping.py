@@ -10,10 +10,10 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from ...formats import json_editing, toml_editing
-from ...formats.document import Path
+from ...formats.document import KeyPath
 from ...model.reference import SCHEME
 from ...model.settings import HOME, STORE
-from .configs import McpConfig, McpServer
+from .configs import McpConfig, McpServerEntry
 
 STORE_LOCATORS: Final = (
     "HOME",
@@ -30,7 +30,7 @@ _PROGRAM: Final = re.compile(r"(?i)(?:.*[/\\])?(?:fw|factorywager)(?:\.exe)?")
 _REFERENCE: Final = re.compile(rf"{SCHEME}[^\s/]+/[\w.~%-]+\Z")
 
 
-class Launcher(NamedTuple):
+class McpLauncher(NamedTuple):
     """How an agent starts `fw run`.
 
     Attributes:
@@ -48,13 +48,13 @@ class Launcher(NamedTuple):
 class WrappedReference(NamedTuple):
     """A reference that a server's `fw run` resolves; it is the end of the string at `path`."""
 
-    server: McpServer
+    server: McpServerEntry
     name: str
-    path: Path
+    path: KeyPath
     text: str
 
 
-def read_wrapper(server: McpServer) -> list[str] | None:
+def read_wrapper(server: McpServerEntry) -> list[str] | None:
     """The words up to and including `--`, if the server starts through `fw run --no-project`."""
     words = server.words
     if words[1:3] == _START and _PROGRAM.fullmatch(words[0]) and "--" in words[:-1]:
@@ -73,7 +73,7 @@ def list_references(config: McpConfig) -> Iterator[WrappedReference]:
                     yield WrappedReference(server, name or found[0].rpartition(".")[2], path, found[0])
 
 
-def get_value(config: McpConfig, path: Path) -> object:
+def get_value(config: McpConfig, path: KeyPath) -> object:
     """The value at a path of the document."""
     value = config.root
     for key in path:
@@ -81,12 +81,12 @@ def get_value(config: McpConfig, path: Path) -> object:
     return value
 
 
-def replace_ending(config: McpConfig, path: Path, old: str, new: str) -> McpConfig:
+def replace_ending(config: McpConfig, path: KeyPath, old: str, new: str) -> McpConfig:
     """Replace the end of the string at a path."""
     return _set_string(config, path, str(get_value(config, path)).removesuffix(old) + new)
 
 
-def wrap_server(config: McpConfig, path: Path, changed: Sequence[Path], launcher: Launcher) -> McpConfig:
+def wrap_server(config: McpConfig, path: KeyPath, changed: Sequence[KeyPath], launcher: McpLauncher) -> McpConfig:
     """Start a server through `fw run`, which resolves the references at the `changed` paths.  A wrapper is extended."""
     server = _get_server(config, path)
     wrapper = read_wrapper(server) or []
@@ -114,7 +114,7 @@ def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
     return config.edit_servers({path: partial(_restore_server, path, values) for path in paths})
 
 
-def _restore_server(path: Path, values: Mapping[str, str], config: McpConfig) -> McpConfig:
+def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig) -> McpConfig:
     for each in list(list_references(config)):
         if each.server.path == path and each.text in values:
             config = replace_ending(config, each.path, each.text, values[each.text])
@@ -132,21 +132,21 @@ def _restore_server(path: Path, values: Mapping[str, str], config: McpConfig) ->
     return config.reparse(text)
 
 
-def _get_server(config: McpConfig, path: Path) -> McpServer:
+def _get_server(config: McpConfig, path: KeyPath) -> McpServerEntry:
     return next(server for server in config.servers if server.path == path)
 
 
-def _set_string(config: McpConfig, path: Path, value: str) -> McpConfig:
+def _set_string(config: McpConfig, path: KeyPath, value: str) -> McpConfig:
     edit = toml_editing.replace_string if config.is_toml else json_editing.set_value
     return config.reparse(edit(config.text, path, value))
 
 
-def _insert_words(config: McpConfig, server: McpServer, index: int, words: Sequence[str]) -> McpConfig:
+def _insert_words(config: McpConfig, server: McpServerEntry, index: int, words: Sequence[str]) -> McpConfig:
     *array, position = server.locate_word(index)
     return _insert_strings(config, tuple(array), int(position), words)
 
 
-def _insert_strings(config: McpConfig, array: Path, index: int, words: Sequence[str]) -> McpConfig:
+def _insert_strings(config: McpConfig, array: KeyPath, index: int, words: Sequence[str]) -> McpConfig:
     if config.is_toml:
         return config.reparse(toml_editing.insert_strings(config.text, array, index, words, "command"))
     # The editor sets single values, so a marker takes the place of all the words; comments in the array stay.

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from ...errors import CorruptError
 from ...project.needs.env_reads.languages import is_compose
-from ..unparsed import without_secrets
+from ..unparsed import redact_secrets
 from . import files, passing
 from .folder import TASK_FILES, ProjectFolder
 
@@ -26,7 +26,7 @@ _DIRENV: Final = re.compile(
 _DIRENV_EDITED: Final = re.compile(r"factorywager|\bfw\s+export\b")
 
 
-class Edit(NamedTuple):
+class SuggestedEdit(NamedTuple):
     """A line to change.
 
     Attributes:
@@ -40,7 +40,7 @@ class Edit(NamedTuple):
     line: str
 
 
-def find_edits(path: str, variables: Sequence[str], before: str) -> list[Edit]:
+def find_edits(path: str, variables: Sequence[str], before: str) -> list[SuggestedEdit]:
     """Look through the folder of a dotenv file.  Files that cannot be read are ignored.
 
     Args:
@@ -57,31 +57,31 @@ def find_edits(path: str, variables: Sequence[str], before: str) -> list[Edit]:
         *_edit_task_runners(folder, variables),
         *_edit_direnv(folder, file, before),
     ]
-    by_file: dict[str, list[Edit]] = {}
+    by_file: dict[str, list[SuggestedEdit]] = {}
     for name, within, line in dict.fromkeys(edits):
         shown = os.path.relpath(os.path.join(directory, name))
-        by_file.setdefault(name, []).append(Edit(shown, within, without_secrets(line.strip())))
+        by_file.setdefault(name, []).append(SuggestedEdit(shown, within, redact_secrets(line.strip())))
     # the first of each file before the second of any, as users may see only a few
     return [each for several in zip_longest(*by_file.values()) for each in several if each is not None]
 
 
-def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[Edit]:
+def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
     for name in filter(is_compose, folder.list_names()):
         text = folder.read_text(name)
         services: dict[tuple[tuple[str, ...], bool | None], list[str]] = {}
         try:
-            for service in files.composed(text, name):
+            for service in files.list_compose_services(text, name):
                 if any(os.path.normpath(each) == file for each in service.files):
                     missing = tuple(each for each in variables if each not in service.environment)
                     services.setdefault((missing, service.is_list), []).append(service.name)
         except CorruptError:  # the import warns about this file
             if "env_file" in text and file in text:
-                yield Edit(
+                yield SuggestedEdit(
                     name, None, f"list {', '.join(variables)} under environment: of each service that reads {file}"
                 )
         for (missing, is_list), names in services.items():
             if missing:
-                yield Edit(name, ", ".join(names), _format_environment(missing, is_list))
+                yield SuggestedEdit(name, ", ".join(names), _format_environment(missing, is_list))
 
 
 def _format_environment(missing: Sequence[str], is_list: bool | None) -> str:
@@ -90,27 +90,27 @@ def _format_environment(missing: Sequence[str], is_list: bool | None) -> str:
     return f"under environment: {', '.join(f'- {each}' if is_list else f'{each}:' for each in missing)}"
 
 
-def _edit_devcontainer(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[Edit]:
+def _edit_devcontainer(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
     for name in (os.path.join(".devcontainer", "devcontainer.json"), ".devcontainer.json"):
-        if (line := files.contained(folder.read_json(name), file, variables)) is not None:
-            yield Edit(name, None, line)
+        if (line := files.find_devcontainer_edit(folder.read_json(name), file, variables)) is not None:
+            yield SuggestedEdit(name, None, line)
 
 
-def _edit_debuggers(folder: ProjectFolder, file: str, before: str) -> Iterator[Edit]:
+def _edit_debuggers(folder: ProjectFolder, file: str, before: str) -> Iterator[SuggestedEdit]:
     name = os.path.join(".vscode", "launch.json")
-    for within, line in files.launched(folder.read_json(name), file, split(before)):
-        yield Edit(name, within, line)
+    for within, line in files.list_launch_edits(folder.read_json(name), file, split(before)):
+        yield SuggestedEdit(name, within, line)
 
 
-def _edit_direnv(folder: ProjectFolder, file: str, before: str) -> Iterator[Edit]:
+def _edit_direnv(folder: ProjectFolder, file: str, before: str) -> Iterator[SuggestedEdit]:
     text = folder.read_text(".envrc")
     paths = [os.path.normpath((found["path"] or ".env").strip("\"'")) for found in _DIRENV.finditer(text)]
     if file in paths and not _DIRENV_EDITED.search(text) and "--env-file" not in before:
         export = before.replace(" run", " export --secrets", 1).removesuffix(" --")
-        yield Edit(".envrc", None, f'eval "$({export})"')
+        yield SuggestedEdit(".envrc", None, f'eval "$({export})"')
 
 
-def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Iterator[Edit]:
+def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
     """Turborepo and tox pass on only the variables that they list.  Their files count if a script starts them."""
     commands = [str(script) for script in folder.read_scripts().values()]
     commands += [line for name in TASK_FILES if name != "package.json" for line in folder.read_text(name).splitlines()]
@@ -119,5 +119,5 @@ def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Itera
         text = folder.read_text(name)
         if text and re.search(rf"(?<![\w.-]){tool}(?![\w.-])", strict):
             with suppress(ValueError, RecursionError):
-                if (needed := passing.passing(name, text, variables)) is not None:
-                    yield Edit(name, needed.section, needed.line)
+                if (needed := passing.find_pass_through_line(name, text, variables)) is not None:
+                    yield SuggestedEdit(name, needed.section, needed.line)

@@ -1,11 +1,12 @@
 """Read the files of tools that hand a `.env` file to the programs they start.
 
-`composed`: the services of a compose file that read files of variables, and their `environment`.
+`list_compose_services`: the services of a compose file that read files of variables, and their `environment`.
 
-`contained`: the container of a devcontainer.json.
+`find_devcontainer_edit`: the container of a devcontainer.json.
 
-`launched`: the configurations of VS Code's launch.json.  A program of Node is started through `run`: js-debug passes
-``runtimeArgs``, the program and its arguments on to any ``runtimeExecutable``, and looks for Node's version elsewhere
+`list_launch_edits`: the configurations of VS Code's launch.json.  A program of Node is started through `run`: js-debug
+passes ``runtimeArgs``, the program and its arguments on to any ``runtimeExecutable``, and looks for Node's version
+elsewhere
 (vscode-js-debug, nodeBinaryProvider.ts).  Other debuggers start programs in their own ways, so these get a file that
 `env-file` serves.
 """
@@ -19,7 +20,7 @@ from typing import Any, Final, NamedTuple
 
 from ...formats.yaml_tree import read_documents
 
-SERVED: Final = ".env.served"  # the file that `env-file` is to serve
+SERVED_FILE: Final = ".env.served"  # the file that `env-file` is to serve
 
 # Of a configuration in launch.json.
 _NODE: Final = ("node", "pwa-node")
@@ -27,7 +28,7 @@ _PYTHON: Final = ("python", "debugpy")
 _FOLDER: Final = ("${workspaceFolder}/", "${workspaceRoot}/", "./")
 
 
-def launched(document: Mapping[str, Any], file: str, before: Sequence[str]) -> Iterator[tuple[str, str]]:
+def list_launch_edits(document: Mapping[str, Any], file: str, before: Sequence[str]) -> Iterator[tuple[str, str]]:
     """The configurations of a launch.json that read a file of variables, and the line that each needs.
 
     Args:
@@ -35,29 +36,29 @@ def launched(document: Mapping[str, Any], file: str, before: Sequence[str]) -> I
         before: the words to put before a program.
     """
     every = document.get("configurations")
-    for said in every if isinstance(every, list) else ():
-        if isinstance(said, dict) and said.get("request") == "launch" and _reads(said, file):
-            name = str(said.get("name", ""))
-            if said.get("type") in _NODE and said.get("runtimeExecutable") not in ("fw", "factorywager"):
-                yield name, _through(said, before)
-            elif said.get("type") not in _NODE:
-                yield name, f'"envFile": "${{workspaceFolder}}/{SERVED}"'
+    for config in every if isinstance(every, list) else ():
+        if isinstance(config, dict) and config.get("request") == "launch" and _reads_env_file(config, file):
+            name = str(config.get("name", ""))
+            if config.get("type") in _NODE and config.get("runtimeExecutable") not in ("fw", "factorywager"):
+                yield name, _format_runtime_line(config, before)
+            elif config.get("type") not in _NODE:
+                yield name, f'"envFile": "${{workspaceFolder}}/{SERVED_FILE}"'
 
 
-def _reads(said: Mapping[str, Any], file: str) -> bool:
+def _reads_env_file(config: Mapping[str, Any], file: str) -> bool:
     """Whether a configuration names the file; Python's debugger reads ``.env`` without that."""
-    named = said.get("envFile", ".env" if said.get("type") in _PYTHON else None)
+    named = config.get("envFile", ".env" if config.get("type") in _PYTHON else None)
     paths = named if isinstance(named, list) else [named]  # Go's may be a list
     return any(path == file or path in [f"{folder}{file}" for folder in _FOLDER] for path in paths)
 
 
-def _through(said: Mapping[str, Any], before: Sequence[str]) -> str:
-    own = said.get("runtimeArgs")
-    args = [*before[1:], str(said.get("runtimeExecutable") or "node"), *(own if isinstance(own, list) else ())]
+def _format_runtime_line(config: Mapping[str, Any], before: Sequence[str]) -> str:
+    own = config.get("runtimeArgs")
+    args = [*before[1:], str(config.get("runtimeExecutable") or "node"), *(own if isinstance(own, list) else ())]
     return f'"runtimeExecutable": {json.dumps(before[0])}, "runtimeArgs": {json.dumps(args, ensure_ascii=False)}'
 
 
-def contained(document: Mapping[str, Any], file: str, variables: Sequence[str]) -> str | None:
+def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Sequence[str]) -> str | None:
     """The line that a devcontainer.json needs if its container gets a file of variables; ``None`` if it needs none.
 
     An editor puts its own variables in the place of ``${localEnv:…}`` (containers.dev, json_reference).
@@ -65,8 +66,8 @@ def contained(document: Mapping[str, Any], file: str, variables: Sequence[str]) 
     Args:
         file: in the folder that is opened.
     """
-    said = {} if "dockerComposeFile" in document else document
-    given, own = said.get("runArgs"), said.get("containerEnv")
+    config = {} if "dockerComposeFile" in document else document
+    given, own = config.get("runArgs"), config.get("containerEnv")
     words = [part for each in (given if isinstance(given, list) else ()) for part in str(each).split("=", 1)]
     paths = [path for option, path in pairwise(words) if option == "--env-file"]
     missing = [each for each in variables if not (isinstance(own, dict) and each in own)]
@@ -90,20 +91,20 @@ class ComposeService(NamedTuple):
     is_list: bool | None
 
 
-def composed(text: str, file: str) -> list[ComposeService]:
+def list_compose_services(text: str, file: str) -> list[ComposeService]:
     """The services of a compose file that read files of variables.
 
     Raises:
         CorruptError: the file is invalid YAML.
     """
     every = [each.get("services") for each in read_documents(text, file) if isinstance(each, dict)]
-    said = [(str(name), each) for found in every if isinstance(found, dict) for name, each in found.items()]
-    made = [_service(name, each) for name, each in said if isinstance(each, dict)]
-    return [each for each in made if each.files]
+    config = [(str(name), each) for found in every if isinstance(found, dict) for name, each in found.items()]
+    services = [_parse_service(name, each) for name, each in config if isinstance(each, dict)]
+    return [each for each in services if each.files]
 
 
-def _service(name: str, said: Mapping[str, Any]) -> ComposeService:
-    files, environment = said.get("env_file"), said.get("environment")
+def _parse_service(name: str, config: Mapping[str, Any]) -> ComposeService:
+    files, environment = config.get("env_file"), config.get("environment")
     several = files if isinstance(files, list) else [files]
     paths = [each.get("path") if isinstance(each, dict) else each for each in several]
     names = [str(each).partition("=")[0] for each in environment or () if isinstance(each, str)]

@@ -6,9 +6,9 @@ import json
 import os
 from typing import Any, Final
 
-from ...formats.json_text import without_comments
+from ...formats.json_text import blank_comments
 from ...formats.yaml_tree import decode_yaml
-from ...transports.files.reading import read_found
+from ...transports.files.reading import read_regular_file
 
 _MAX_BYTES: Final = 1 << 20  # no file written by hand is larger
 
@@ -42,7 +42,7 @@ class ProjectFolder:
     def read_text(self, name: str) -> str:
         """A file's text; empty if it cannot be read."""
         try:
-            raw = read_found(os.path.join(self.path, name), _MAX_BYTES + 1)
+            raw = read_regular_file(os.path.join(self.path, name), _MAX_BYTES + 1)
         except (OSError, ValueError):  # ValueError: a null character in its name
             return ""
         return "" if len(raw) > _MAX_BYTES else decode_yaml(raw)
@@ -50,7 +50,7 @@ class ProjectFolder:
     def read_json(self, name: str) -> dict[str, Any]:
         """A file's JSON object, which may have comments; empty if it has none."""
         try:
-            document = json.loads(without_comments(self.read_text(name)))
+            document = json.loads(blank_comments(self.read_text(name)))
         except (ValueError, RecursionError):
             return {}
         return document if isinstance(document, dict) else {}

@@ -11,32 +11,32 @@ from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
-from ...formats.json_text import without_comments
+from ...formats.json_text import blank_comments
 
 
-class PassingLine(NamedTuple):
+class PassThroughLine(NamedTuple):
     """The line, and the section to which it belongs; ``None`` for the whole file."""
 
     section: str | None
     line: str
 
 
-def _turbo(text: str, variables: Sequence[str]) -> PassingLine | None:
+def _check_turbo(text: str, variables: Sequence[str]) -> PassThroughLine | None:
     """Turborepo from 2.0 on; before, its file had a ``pipeline``, and its tasks every variable.
 
     The file of a package, which extends another, cannot name them.
     """
-    document = json.loads(without_comments(text))
+    document = json.loads(blank_comments(text))
     if not isinstance(document, dict) or "tasks" not in document or "extends" in document:
         return None
     if document.get("envMode") == "loose":
         return None
-    own = _texts(document.get("globalPassThroughEnv"))
-    missing = _missing(variables, [*own, *_texts(document.get("globalEnv"))])
-    return PassingLine(None, f'"globalPassThroughEnv": {json.dumps([*own, *missing])}') if missing else None
+    own = _select_strings(document.get("globalPassThroughEnv"))
+    missing = _list_unmatched(variables, [*own, *_select_strings(document.get("globalEnv"))])
+    return PassThroughLine(None, f'"globalPassThroughEnv": {json.dumps([*own, *missing])}') if missing else None
 
 
-def _tox_ini(text: str, variables: Sequence[str]) -> PassingLine | None:
+def _check_tox_ini(text: str, variables: Sequence[str]) -> PassThroughLine | None:
     from configparser import ConfigParser, Error
 
     parser = ConfigParser(strict=False, interpolation=None)
@@ -44,39 +44,39 @@ def _tox_ini(text: str, variables: Sequence[str]) -> PassingLine | None:
         parser.read_string(text)
     except Error as error:
         raise ValueError(str(error)) from None
-    said = parser["testenv"] if parser.has_section("testenv") else {}
-    own = re.findall(r"[^\s,]+", said.get("pass_env") or said.get("passenv") or "")
-    missing = _missing(variables, own)
-    return PassingLine("testenv", f"pass_env = {', '.join([*own, *missing])}") if missing else None
+    setting = parser["testenv"] if parser.has_section("testenv") else {}
+    own = re.findall(r"[^\s,]+", setting.get("pass_env") or setting.get("passenv") or "")
+    missing = _list_unmatched(variables, own)
+    return PassThroughLine("testenv", f"pass_env = {', '.join([*own, *missing])}") if missing else None
 
 
-def _tox_toml(text: str, variables: Sequence[str]) -> PassingLine | None:
+def _check_tox_toml(text: str, variables: Sequence[str]) -> PassThroughLine | None:
     import tomllib
 
     base = tomllib.loads(text).get("env_run_base")
-    own = _texts(base.get("pass_env") if isinstance(base, dict) else None)
-    missing = _missing(variables, own)
-    return PassingLine("env_run_base", f"pass_env = {json.dumps([*own, *missing])}") if missing else None
+    own = _select_strings(base.get("pass_env") if isinstance(base, dict) else None)
+    missing = _list_unmatched(variables, own)
+    return PassThroughLine("env_run_base", f"pass_env = {json.dumps([*own, *missing])}") if missing else None
 
 
-def _texts(said: Any) -> list[str]:
-    return [each for each in said if isinstance(each, str)] if isinstance(said, list) else []
+def _select_strings(setting: Any) -> list[str]:
+    return [each for each in setting if isinstance(each, str)] if isinstance(setting, list) else []
 
 
-def _missing(variables: Sequence[str], patterns: Sequence[str]) -> list[str]:
+def _list_unmatched(variables: Sequence[str], patterns: Sequence[str]) -> list[str]:
     return [name for name in variables if not any(fnmatchcase(name, pattern) for pattern in patterns)]
 
 
 # By the tool's file: its command, and the reader.
-_READERS: Final[Mapping[str, tuple[str, Callable[[str, Sequence[str]], PassingLine | None]]]] = {
-    **dict.fromkeys(("turbo.json", "turbo.jsonc"), ("turbo", _turbo)),
-    "tox.ini": ("tox", _tox_ini),
-    "tox.toml": ("tox", _tox_toml),
+_READERS: Final[Mapping[str, tuple[str, Callable[[str, Sequence[str]], PassThroughLine | None]]]] = {
+    **dict.fromkeys(("turbo.json", "turbo.jsonc"), ("turbo", _check_turbo)),
+    "tox.ini": ("tox", _check_tox_ini),
+    "tox.toml": ("tox", _check_tox_toml),
 }
 FILES: Final = {file: tool for file, (tool, _) in _READERS.items()}
 
 
-def passing(file: str, text: str, variables: Sequence[str]) -> PassingLine | None:
+def find_pass_through_line(file: str, text: str, variables: Sequence[str]) -> PassThroughLine | None:
     """The line that a file needs; ``None`` if it needs none.
 
     Args:

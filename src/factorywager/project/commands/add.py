@@ -10,72 +10,72 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any
 
-from ...cli.options import ProjectOptions, RehearsedOptions, argument, flag, option
+from ...cli.options import DryRunOptions, ProjectOptions, argument, flag, option
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
 from ...model.ref import entry_name
 from .. import current
-from ..kinds.registry import SpecificationError, read
-from ..manifest.tree import ValueTree, parse
-from ..manifest_file import nearest
-from ..needs.env_reads.use import NAME
+from ..kinds.registry import TypeSpecificationError, parse_type
+from ..manifest.tree import ValueTree, parse_manifest
+from ..manifest_file import find_nearest_manifest
+from ..needs.env_reads.use import VARIABLE_NAME
 
 if TYPE_CHECKING:
     from ..manifest_file import ManifestFile
     from .documents import Declared
 
 
-def _variable(text: str) -> str:
-    if not NAME.fullmatch(text):
+def _parse_variable_name(text: str) -> str:
+    if not VARIABLE_NAME.fullmatch(text):
         raise ArgumentValueError(
             "invalid variable name: use letters, digits and underscores, and do not start with a digit"
         )
     return text
 
 
-def _type(text: str) -> Any:
+def _parse_type(text: str) -> Any:
     """Parse a type's name, or its table in TOML."""
-    said: Any = text
+    specification: Any = text
     if text.lstrip().startswith("{"):
         import tomllib
 
         try:
-            said = tomllib.loads(f"type = {text}")["type"]
+            specification = tomllib.loads(f"type = {text}")["type"]
         except (ValueError, RecursionError):
             raise ArgumentValueError(
                 "invalid type: expected a type name, or a table such as '{ int = { min = 1 } }'"
             ) from None
     try:
-        read(said)
-    except SpecificationError as error:
+        parse_type(specification)
+    except TypeSpecificationError as error:
         # in the message, because the option parser replaces the hint
         raise ArgumentValueError(f"{error}; did you mean {error.near}?" if error.near else str(error)) from None
-    return said
+    return specification
 
 
-class Options(RehearsedOptions, ProjectOptions):
-    name: str = argument("NAME", "name of the variable", read=_variable)
+class Options(DryRunOptions, ProjectOptions):
+    name: str = argument("NAME", "name of the variable", read=_parse_variable_name)
     about: str | None = option("--about", "TEXT", "description of what the variable is for")
     docs: str | None = option("--docs", "URL", "link to documentation about the value")
     example: str | None = option("--example", "TEXT", "example of what the value looks like (never a real value)")
-    type: Any = option("--type", "TYPE", "type of the value, such as int or url (default: string)", read=_type)
+    type: Any = option("--type", "TYPE", "type of the value, such as int or url (default: string)", read=_parse_type)
     optional: bool = flag("--optional", help="allow the value to be missing")
     public: bool = flag("--public", help="declare a setting that is not a secret")
     default: str | None = option("--default", "TEXT", "value to use if no source has one (requires --public)")
 
-    def said(self) -> dict[str, Any]:
+    def to_declaration(self) -> dict[str, Any]:
         """The keys of the declaration."""
-        said: dict[str, Any] = {
+        keys: dict[str, Any] = {
             key: value
             for key in ("about", "docs", "example", "type", "default")
             if (value := getattr(self, key)) is not None
         }
         if self.optional:
-            said["required"] = False
+            keys["required"] = False
         if self.public:
-            said["secret"] = False
-        return said
+            keys["secret"] = False
+        return keys
 
 
 def run(session: Session, options: Options) -> Result[Declared]:
@@ -85,31 +85,33 @@ def run(session: Session, options: Options) -> Result[Declared]:
             hint="add --public if the value is not a secret; otherwise omit --default and run `fw setup` to store it",
         )
     project = current.project(session)
-    file = nearest(os.path.realpath(os.curdir), project.root)
-    there = project.manifest.declarations.get(options.name)
-    if there is not None or options.name in _declared(file):
+    file = find_nearest_manifest(os.path.realpath(os.curdir), project.root)
+    existing = project.manifest.declarations.get(options.name)
+    if existing is not None or options.name in _read_own_declarations(file):
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
-    for twin in (name for name in project.manifest.declarations if entry_name(name) == entry_name(options.name)):
-        session.output.warning(f"{twin} is declared too; the two are separate variables, and each needs its own value")
-    change = file.declaring({options.name: options.said()})
+    for similar in (name for name in project.manifest.declarations if entry_name(name) == entry_name(options.name)):
+        session.output.warning(
+            f"{similar} is declared too; the two are separate variables, and each needs its own value"
+        )
+    change = file.plan_declarations({options.name: options.to_declaration()})
     change.write(rehearse=options.dry_run)
-    tree = parse(change.after, file.shown)
+    tree = parse_manifest(change.after, file.display_path)
     assert isinstance(tree, ValueTree)  # `declaring` has read it again
     line = tree.place((*file.below, "secrets", options.name)).line
     return Result(
         lambda: {
             "schema_version": 1,
             "name": options.name,
-            "path": file.shown,
+            "path": file.display_path,
             "line": line,
             "dry_run": options.dry_run,
         },
-        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.shown}:{line}",
+        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}",
     )
 
 
-def _declared(file: ManifestFile) -> Any:
+def _read_own_declarations(file: ManifestFile) -> Any:
     """The declarations of this one manifest, including those that another one removes."""
     import tomllib
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...cli.options import ProjectOptions, RehearsedOptions, flag
+from ...cli.options import DryRunOptions, ProjectOptions, flag
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .documents import Allowed
 
 
-class Options(RehearsedOptions, ProjectOptions):
+class Options(DryRunOptions, ProjectOptions):
     shell: bool = flag("--shell", help="let the shell hook load the variables that `fw run` passes, until `fw deny`")
 
 
@@ -43,7 +43,7 @@ def run(session: Session, options: Options) -> Result[Allowed]:
     for each in () if options.dry_run else [*members, project]:
         trust.allow(each, shell=shell)
     more = _describe_loading(project, members, shell=shell)
-    return outcome(session, options, allowed=True, changed=changed, more=more)
+    return build_trust_result(session, options, allowed=True, changed=changed, more=more)
 
 
 def _list_members(session: Session) -> list[Project]:
@@ -57,21 +57,21 @@ def _list_members(session: Session) -> list[Project]:
 
 def _describe_loading(project: Project, members: Sequence[Project], *, shell: bool) -> str:
     """What a shell loads from now on."""
-    from ..delivery import visible
+    from ..delivery import list_deliverable
 
     if shell:
         apps = ", ".join(os.path.relpath(each.directory) for each in members)
         also = f" The manifests in {apps} are allowed too." if apps else ""
-        files = [name for name in visible(project.manifest, "run") if project.manifest.declarations[name].file]
+        files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         but = f" except {', '.join(files)} (passed as files)" if files else ""
         return f"The shell hook (`fw hook`) will load the project's variables{but}, until you run `fw deny`.{also}"
-    if names := visible(project.manifest, "shell"):
+    if names := list_deliverable(project.manifest, "shell"):
         return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."
     return "To load its variables with the shell hook (`fw hook`), run `fw allow --shell`."
 
 
-def outcome(
-    session: Session, options: RehearsedOptions, *, allowed: bool, changed: bool, more: str | None = None
+def build_trust_result(
+    session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, more: str | None = None
 ) -> Result[Allowed]:
     """The report of `allow` and `deny`.
 
@@ -80,11 +80,11 @@ def outcome(
     """
     project = current.project(session)
     if options.dry_run:
-        said = f"Would {'allow' if allowed else 'deny'} the project in {project.root}."
+        message = f"Would {'allow' if allowed else 'deny'} the project in {project.root}."
     elif changed:
-        said = f"{'Allowed' if allowed else 'Denied'} the project in {project.root}."
+        message = f"{'Allowed' if allowed else 'Denied'} the project in {project.root}."
     else:
-        said = f"The project in {project.root} is already {'allowed' if allowed else 'denied'}."
+        message = f"The project in {project.root} is already {'allowed' if allowed else 'denied'}."
     return Result(
         lambda: {
             "root": project.root,
@@ -93,5 +93,5 @@ def outcome(
             "changed": changed and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=[said, *([more] if more else [])],
+        note=[message, *([more] if more else [])],
     )

@@ -19,26 +19,31 @@ import os
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import ScopedOptions, flag
-from ...cli.output import name_program, shown
+from ...cli.output import adapt_program_name, escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.terminal.progress import of_a_scan
+from ...cli.terminal.progress import make_scan_progress
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...model.plurals import format_count
 from .. import current
-from ..requirement import describe_problem, describe_search, spell_command
-from .annotations import Annotation, of_problems, wanted
+from ..requirement import describe_problem, describe_search, format_profile_command
+from .annotations import Annotation, annotate_manifest_problems, is_github_actions
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..manifest.compiled import Manifest
-    from ..needs.usage import Comparison, Undeclared, Used
+    from ..needs.usage import LocatedRead, UndeclaredUse, UsageComparison
     from ..outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
-_PROBLEMS: Final = ("missing_required", "would_generate", "invalid", "failed")  # the statuses that fail the check
-_STATUSES: Final = {
+_FAILING_STATUSES: Final = (
+    "missing_required",
+    "would_generate",
+    "invalid",
+    "failed",
+)  # the statuses that fail the check
+_STATUS_LABELS: Final = {
     "resolved": "ok",
     "defaulted": "default",
     "would_generate": "not generated",
@@ -59,11 +64,15 @@ def run(session: Session, options: Options) -> Result[Checked]:
     try:
         manifest = current.project(session).manifest
     except ArgumentValueError as error:
-        lines = "\n".join(shown(str(each)) for each in of_problems(str(error))) if wanted() else ""
+        lines = (
+            "\n".join(escape_text(str(each)) for each in annotate_manifest_problems(str(error)))
+            if is_github_actions()
+            else ""
+        )
         return Result(text=lines or None, failure=error)
     if branch := current.project(session).branch:
         session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
-    names = _visible(session, options)
+    names = _list_names_to_check(session, options)
     outcomes: Mapping[str, ValueOutcome] | None = None
     due: Mapping[str, str] = {}
     groups: list[str] = []
@@ -71,21 +80,21 @@ def run(session: Session, options: Options) -> Result[Checked]:
     failure: FactoryWagerError | None = None
     obstacle: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
     if not options.offline:
-        from ..outcome import wipe
+        from ..outcome import wipe_outcomes
 
         outcomes = session.run(current.resolver(session).predict_run(names))
         try:
-            due = due_dates(session, outcomes)
+            due = describe_due_dates(session, outcomes)
             warnings += _list_empty_secrets(outcomes)
-            groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
-            failure = _failure(session, outcomes)
+            groups = list(map(str, manifest.broken_groups(_list_present(outcomes), names)))
+            failure = _find_failure(session, outcomes)
             if failure is None and manifest.dotenvs:
                 from .check_files import try_delivery
 
                 obstacle = session.run(try_delivery(current.resolver(session), outcomes, warnings))
         finally:
-            wipe(outcomes)
-    usage = _usage(session) if options.code else None
+            wipe_outcomes(outcomes)
+    usage = _compare_with_code(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
         failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
     count = 0
@@ -98,8 +107,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
     for warning in warnings:
         session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
-    base = "" if usage is None else _base(session)
-    report = _Report(manifest, outcomes, due, groups, usage, base, differing, warnings)
+    base = "" if usage is None else _find_manifest_directory(session)
+    report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
     summary += f"; also checked {format_count(count, 'app')}" if count else ""
     if failure is not None:
@@ -108,7 +117,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
-        text=name_program("\n".join(map(shown, report.lines(verbose=options.verbose)))) or None,
+        text=adapt_program_name("\n".join(map(escape_text, report.lines(verbose=options.verbose)))) or None,
         note=() if failure is not None else summary,
         failure=failure,
     )
@@ -116,7 +125,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
-    from ..outcome import wipe
+    from ..outcome import wipe_outcomes
     from .check_files import try_delivery
 
     count = 0
@@ -132,17 +141,17 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
                     return count, obstacle
         except FactoryWagerError as error:
             folder = os.path.relpath(member.project.directory)
-            setup, check = (spell_command(member.manifest, each) for each in ("setup", "check"))
+            setup, check = (format_profile_command(member.manifest, each) for each in ("setup", "check"))
             error.message = f"{folder}: {error.message}"
             error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
             return count, error
         finally:
-            wipe(outcomes)
+            wipe_outcomes(outcomes)
             member.close()
     return count, None
 
 
-def due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
+def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
     """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
     from ..manifest.policy import has_policy
 
@@ -151,7 +160,10 @@ def due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[st
     from datetime import UTC, datetime
 
     now = datetime.now(UTC)
-    return {name: each.said(now) for name, each in session.run(current.resolver(session).dates(outcomes)).items()}
+    return {
+        name: each.describe(now)
+        for name, each in session.run(current.resolver(session).find_due_dates(outcomes)).items()
+    }
 
 
 def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
@@ -164,39 +176,39 @@ def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
     ]
 
 
-def _present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
+def _list_present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
     return [name for name, each in outcomes.items() if each.is_present]
 
 
-def _visible(session: Session, options: Options) -> list[str]:
+def _list_names_to_check(session: Session, options: Options) -> list[str]:
     manifest = current.project(session).manifest
     if options.scope is None:
         return list(manifest.declarations)
-    from ..delivery import visible
+    from ..delivery import list_deliverable
 
-    reached = {name for level in ("get", "broker") for name in visible(manifest, level, options.scope)}
+    reached = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
     return [name for name in manifest.declarations if name in reached]
 
 
-def _failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryWagerError | None:
+def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryWagerError | None:
     try:
         current.resolver(session).require(outcomes, at_run=False)
     except FactoryWagerError as error:
         if isinstance(error, NotFoundError):
-            from .team_advice import team_advice
+            from .team_advice import suggest_team_file
 
             missing = [name for name, each in outcomes.items() if not each.is_present]
-            error.hint = team_advice(session, missing) or error.hint
+            error.hint = suggest_team_file(session, missing) or error.hint
         return error
     return None
 
 
-def _usage(session: Session) -> Comparison:
-    from ..needs.usage import compared
+def _compare_with_code(session: Session) -> UsageComparison:
+    from ..needs.usage import compare_with_code
 
     project = current.project(session)
-    with of_a_scan(session.output) as progress:
-        usage = compared(project.manifest, project.directory, progress)
+    with make_scan_progress(session.output) as progress:
+        usage = compare_with_code(project.manifest, project.directory, progress)
     for path, error in usage.skipped.items():
         session.output.warning(f"skipped {path}: {error}")
     if not project.manifest.dotenvs:
@@ -204,22 +216,24 @@ def _usage(session: Session) -> Comparison:
     return usage._replace(undeclared=_drop_settings(usage, project.manifest, project.root))
 
 
-def _drop_settings(usage: Comparison, manifest: Manifest, root: str) -> list[Undeclared]:
+def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> list[UndeclaredUse]:
     """Return the undeclared variables that are not settings; an imported project declares only secrets.
 
     A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
     """
-    from ...detection.names import named
-    from ...transports.repositories import top_of
-    from ..dotenv.layout import Layout
+    from ...detection.names import classify_name
+    from ...transports.repositories import find_worktree_root
+    from ..dotenv.layout import DotenvLayout
 
-    layouts = [Layout(table, top_of(root) or root) for table in manifest.dotenvs]
+    layouts = [DotenvLayout(table, find_worktree_root(root) or root) for table in manifest.dotenvs]
     files = [file for layout in layouts for file in (*layout.files, *layout.examples)]
     lines = [line for file in files for line in file.lines.values()]
     settings = {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
     is_complete = all(len(layout.imported) == len(layout.table.files) for layout in layouts)
-    return [each for each in usage.undeclared if each.name not in settings and (is_complete or named(each.name, ""))]
+    return [
+        each for each in usage.undeclared if each.name not in settings and (is_complete or classify_name(each.name, ""))
+    ]
 
 
 def _advise_declaring(manifest: Manifest) -> str:
@@ -228,12 +242,12 @@ def _advise_declaring(manifest: Manifest) -> str:
     return "run `fw add NAME` to declare each variable"
 
 
-def _base(session: Session) -> str:
+def _find_manifest_directory(session: Session) -> str:
     """The directory of the nearest manifest, from the current one."""
     return os.path.relpath(current.project(session).directory)
 
 
-class _Report:
+class _CheckReport:
     """The findings, for people, for GitHub and for programs.
 
     Args:
@@ -252,7 +266,7 @@ class _Report:
         outcomes: Mapping[str, ValueOutcome] | None,
         due: Mapping[str, str],
         groups: list[str],
-        usage: Comparison | None,
+        usage: UsageComparison | None,
         base: str,
         differing: list[str],
         warnings: list[str],
@@ -263,12 +277,14 @@ class _Report:
         self._outcomes = outcomes
         self._due = due
         self._groups = groups
-        self._undeclared = None if usage is None else {each.name: _places(each.uses, base) for each in usage.undeclared}
+        self._undeclared = (
+            None if usage is None else {each.name: _format_locations(each.uses, base) for each in usage.undeclared}
+        )
         self._unused = None if usage is None else usage.unused
         self._skipped = 0 if usage is None else len(usage.skipped)
 
     def table(self) -> Table | None:
-        rows = [(name, _said(each), _why(each)) for name, each in (self._outcomes or {}).items()]
+        rows = [(name, _describe_status(each), _describe_source(each)) for name, each in (self._outcomes or {}).items()]
         return Table(("VARIABLE", "STATUS", "SOURCE OR REASON"), rows) if rows else None
 
     def summarize(self, checked: int, *, failed: bool) -> str:
@@ -290,13 +306,16 @@ class _Report:
             *(() if verbose else (describe_problem(each, with_places=False) for each in self._find_problems())),
             *self._groups,
             *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
-            *(f"{name} is used but not declared: {_few(places)}" for name, places in (self._undeclared or {}).items()),
+            *(
+                f"{name} is used but not declared: {_join_first_few(places)}"
+                for name, places in (self._undeclared or {}).items()
+            ),
             *(f"{name} is declared but appears to be unused: {place}" for name, place in (self._unused or {}).items()),
-            *(map(str, self._annotations()) if wanted() else ()),
+            *(map(str, self._annotations()) if is_github_actions() else ()),
         ]
 
     def _find_problems(self) -> list[ValueOutcome]:
-        return [each for each in (self._outcomes or {}).values() if each.state in _PROBLEMS]
+        return [each for each in (self._outcomes or {}).values() if each.state in _FAILING_STATUSES]
 
     def _find_overdue(self) -> dict[str, str]:
         return {name: when for name, when in self._due.items() if when.startswith("has been due")}
@@ -320,7 +339,9 @@ class _Report:
             "schema_version": 1,
             "project": self._manifest.project,
             "profiles": list(self._manifest.profiles),
-            "variables": None if self._outcomes is None else [self._variable(*each) for each in self._outcomes.items()],
+            "variables": None
+            if self._outcomes is None
+            else [self._describe_variable(*each) for each in self._outcomes.items()],
             "groups": self._groups,
             "differs_from_team": self._differing,
             "warnings": self._warnings,
@@ -332,7 +353,7 @@ class _Report:
             else [{"name": name, "place": place} for name, place in self._unused.items()],
         }
 
-    def _variable(self, name: str, outcome: ValueOutcome) -> VariableChecked:
+    def _describe_variable(self, name: str, outcome: ValueOutcome) -> VariableChecked:
         return {
             "name": name,
             "status": outcome.state,
@@ -344,11 +365,11 @@ class _Report:
         }
 
 
-def _said(outcome: ValueOutcome) -> str:
-    return _STATUSES.get(outcome.state, outcome.state)
+def _describe_status(outcome: ValueOutcome) -> str:
+    return _STATUS_LABELS.get(outcome.state, outcome.state)
 
 
-def _why(outcome: ValueOutcome) -> str:
+def _describe_source(outcome: ValueOutcome) -> str:
     if (outcome.problem is None or outcome.is_protected) and outcome.source is not None:
         return outcome.source
     if outcome.status == "would_ask" and outcome.problem is None:
@@ -356,10 +377,10 @@ def _why(outcome: ValueOutcome) -> str:
     return describe_search(outcome, with_places=outcome.source is None)
 
 
-def _places(uses: Sequence[Used], base: str) -> list[str]:
+def _format_locations(uses: Sequence[LocatedRead], base: str) -> list[str]:
     """The places of these reads, from the current directory."""
     return [os.path.normpath(f"{base}/{one.place}") for one in uses]
 
 
-def _few(places: Sequence[str]) -> str:
+def _join_first_few(places: Sequence[str]) -> str:
     return ", ".join(places if len(places) < 5 else [*places[:3], f"and {len(places) - 3} more"])

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError
 from ...overview.dotenv_warnings import find_dotenv_warnings
-from ..dotenv.delivery import Delivery, Request
+from ..dotenv.delivery import DeliveryRequest, DotenvDelivery
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -29,7 +29,7 @@ def try_delivery(
     """
     values: dict[str, str] = {}
     has_files = any(layout.imported for layout in resolver.dotenv.layouts)  # a CI job needs none
-    request = Request(
+    request = DeliveryRequest(
         resolver.environment,
         warnings.append,
         admits=lambda name: name in values or name not in resolver.manifest.declarations,
@@ -37,7 +37,7 @@ def try_delivery(
         advise=warnings.append if has_files else lambda _: None,
         serves_members=False,
     )
-    delivery = Delivery(resolver, request)
+    delivery = DotenvDelivery(resolver, request)
     for name, each in outcomes.items():
         layout, is_line = resolver.dotenv.by_name.get(name), os.path.isabs(each.source or "")
         if layout is not None and each.value is not None and not is_line and each.declaration.reaches("run"):
@@ -46,14 +46,14 @@ def try_delivery(
             if not delivery.routing.needs_reference(layout, name, value):  # `run` would update that line first
                 values[name] = value
     try:
-        yield from delivery.arrange(values)
+        yield from delivery.compute_variables(values)
     except ConflictError as error:
         return error
     return None
 
 
-def collect_warnings(resolver: Resolver, of_run: Sequence[str], *, offline: bool) -> Flow[list[str]]:
+def collect_warnings(resolver: Resolver, run_warnings: Sequence[str], *, offline: bool) -> Flow[list[str]]:
     """The warnings of the searches, and those of `run` about variables that the searches do not name."""
     found = yield from find_dotenv_warnings(resolver, offline=offline)
     named = set(re.findall(_VARIABLE, " ".join(found)))
-    return found + [text for text in dict.fromkeys(of_run) if named.isdisjoint(re.findall(_VARIABLE, text))]
+    return found + [text for text in dict.fromkeys(run_warnings) if named.isdisjoint(re.findall(_VARIABLE, text))]

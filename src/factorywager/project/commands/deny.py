@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import ProjectOptions, RehearsedOptions
+from ...cli.options import DryRunOptions, ProjectOptions
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .documents import Allowed
 
 
-class Options(RehearsedOptions, ProjectOptions):
+class Options(DryRunOptions, ProjectOptions):
     pass
 
 
@@ -27,4 +27,4 @@ def run(session: Session, options: Options) -> Result[Allowed]:
 
     trust = Trust()
     changed = trust.has_record(current.project(session)) if options.dry_run else trust.deny(current.project(session))
-    return allow.outcome(session, options, allowed=False, changed=changed)
+    return allow.build_trust_result(session, options, allowed=False, changed=changed)

@@ -11,17 +11,17 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from ...cli.options import ReadingOptions, argument, flag
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import iso, iso_of
+from ...cli.spans import format_iso, format_iso_seconds
 from .. import current
 from ..inventory import take_inventory
 from ..manifest import writing
 from ..manifest.compiled import DELIVERIES
-from ..outcome import ValueOutcome, wipe
+from ..outcome import ValueOutcome, wipe_outcomes
 from ..requirement import describe_place
-from .check import due_dates
+from .check import describe_due_dates
 
 if TYPE_CHECKING:
     from ...audit.format.event import AuditEvent
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from .documents import Explained, LinkExplained, PlaceExplained
 
 _HIDDEN = "(hidden because the variable is a secret)"
-_RECORDS = 10_000  # of the audit log, the latest ones
-_UNSAID = ("profile", "absent")  # keys that are not about the value itself
+_MAX_AUDIT_RECORDS = 10_000  # of the audit log, the latest ones
+_OMITTED_KEYS = ("profile", "absent")  # keys that are not about the value itself
 
-_SENTENCES = {
+_STATUS_PHRASES = {
     "resolved": "comes from",
     "defaulted": "uses its default value",
     "would_generate": "is missing",
@@ -45,7 +45,7 @@ _SENTENCES = {
     "failed": "could not be read",
     "protected": "is protected, so its value was not read",
 }
-_MEANINGS = {
+_KEY_DESCRIPTIONS = {
     "deliver": "which commands get the value",
     "chain": "the sources to search, until one has a value",
     "name": "the secret's name in the store",
@@ -64,15 +64,15 @@ def run(session: Session, options: Options) -> Result[Explained]:
     outcome = changed = read = None
     others: list[PlaceExplained] = []
     if settings := session.run(resolver.read_settings([options.name], callers_first=True)):
-        wipe(settings)
+        wipe_outcomes(settings)
         outcome, others = settings[options.name], _list_files(resolver, settings[options.name])
     else:
         resolver.check_names([options.name])
     declaration = manifest.declarations[options.name] if outcome is None else outcome.declaration
     if outcome is None and not options.offline:
-        read = _last_read(session, declaration)  # before this reads it
+        read = _find_last_read(session, declaration)  # before this reads it
         found = session.run(resolver.predict_run([options.name]))
-        wipe(found)
+        wipe_outcomes(found)
         outcome = found[options.name]
         others = _list_others(session, outcome)
         if manifest.dotenvs:
@@ -80,13 +80,15 @@ def run(session: Session, options: Options) -> Result[Explained]:
 
             for warning in session.run(find_hiding_lines(resolver, [options.name])):
                 session.output.warning(warning)
-        info = session.run(resolver.info(outcome))
+        info = session.run(resolver.find_info(outcome))
         changed = info and (info.modified or info.created)
-    due = None if outcome is None else due_dates(session, {options.name: outcome}).get(options.name)
-    links = _links(session, declaration, outcome)
-    keys = [] if settings else _keys(manifest, declaration)
+    due = None if outcome is None else describe_due_dates(session, {options.name: outcome}).get(options.name)
+    links = _explain_sources(session, declaration, outcome)
+    keys = [] if settings else _list_keys(manifest, declaration)
     scopes = [name for name, names in manifest.scopes.items() if options.name in names]
-    commands = [name for name, said in manifest.commands.items() if _gets(manifest, declaration, said)]
+    commands = [
+        name for name, command in manifest.commands.items() if _is_passed_to_command(manifest, declaration, command)
+    ]
     document: Explained = {
         "schema_version": 1,
         "name": options.name,
@@ -103,14 +105,14 @@ def run(session: Session, options: Options) -> Result[Explained]:
         "line": None if outcome is None else _find_line(resolver, outcome),
         "problem": None if outcome is None else outcome.problem,
         "due": due,
-        "changed": iso(changed),
-        "read": read and iso_of(read.record.time / 1e6),
+        "changed": format_iso(changed),
+        "read": read and format_iso_seconds(read.record.time / 1e6),
         "read_by": read and f"{read.program} {read.purpose}".rstrip(),
         "delivery": declaration.delivery,
         "scopes": scopes,
         "commands": commands,
     }
-    return Result(lambda: document, text="\n".join(map(shown, _lines(document))))
+    return Result(lambda: document, text="\n".join(map(escape_text, _format_explanation(document))))
 
 
 def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
@@ -119,7 +121,7 @@ def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
         return None
     name, dotenv = outcome.name, resolver.dotenv
     if outcome.source is None:
-        file = dotenv.find_disabled(name) or dotenv.find_decider(name)
+        file = dotenv.find_disabled(name) or dotenv.find_overriding_file(name)
     else:
         file = next((each for layout in dotenv.layouts for each in layout.files if each.path == outcome.source), None)
     return None if file is None else file.format_place(name)
@@ -149,24 +151,24 @@ def _list_others(session: Session, outcome: ValueOutcome) -> list[PlaceExplained
 
 def _list_files(resolver: Resolver, setting: ValueOutcome) -> list[PlaceExplained]:
     """The dotenv files that set a setting, besides its source."""
-    files = resolver.dotenv.settings[setting.name].find_rivals(setting.name, None)
+    files = resolver.dotenv.settings[setting.name].find_other_files(setting.name, None)
     state = "used if your dotenv loader prefers it"
     return [{"place": file.path, "state": state} for file in files if file.path != setting.source]
 
 
-def _last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
+def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
     """The latest record of a read of the entry; ``None`` without one, or without an audit log."""
     from itertools import islice
 
-    from ...audit.commands.parts import latest
+    from ...audit.commands.parts import read_latest_events
     from ...errors import FactoryWagerError
     from ...model.operation import Verb
 
     keeper = current.resolver(session).destination(declaration)
-    refs = set() if keeper is None else {(ref.service, ref.name) for ref in keeper.refs(declaration)}
+    refs = set() if keeper is None else {(ref.service, ref.name) for ref in keeper.list_refs(declaration)}
     reading = {verb.name for verb in Verb.ALL if verb.reads}
     try:
-        for event, _ in islice(latest(session), _RECORDS):
+        for event, _ in islice(read_latest_events(session), _MAX_AUDIT_RECORDS):
             if event.record.op in reading and any((event.service, name) in refs for name in event.names):
                 return event
     except FactoryWagerError:  # there is no log, or it cannot be read; `audit verify` says why
@@ -174,26 +176,26 @@ def _last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
     return None
 
 
-def _keys(manifest: Manifest, declaration: Declaration) -> list[tuple[str, Any, list[str]]]:
+def _list_keys(manifest: Manifest, declaration: Declaration) -> list[tuple[str, Any, list[str]]]:
     """Each key with its value and the places that set it; defaults come last."""
-    said = [
+    keys = [
         (
             key,
             _HIDDEN if key == "default" and declaration.secret else value,
             list(manifest.origin(declaration.variable, key)),
         )
-        for key, value in declaration.said.items()
-        if key not in _UNSAID
+        for key, value in declaration.table.items()
+        if key not in _OMITTED_KEYS
     ]
-    if "name" not in declaration.said and declaration.kept_as is None and declaration.compose is None:
-        said.append(("name", declaration.entry, []))
-    return sorted(said, key=lambda each: not each[2])
+    if "name" not in declaration.table and declaration.foreign_entry is None and declaration.compose is None:
+        keys.append(("name", declaration.entry, []))
+    return sorted(keys, key=lambda each: not each[2])
 
 
-def _links(session: Session, declaration: Declaration, outcome: ValueOutcome | None) -> list[LinkExplained]:
+def _explain_sources(session: Session, declaration: Declaration, outcome: ValueOutcome | None) -> list[LinkExplained]:
     if declaration.compose is not None:
         return []
-    places = current.resolver(session).places(declaration)
+    places = current.resolver(session).describe_sources(declaration)
     tried = {} if outcome is None else {each.source: each.why for each in outcome.tried}
     links: list[LinkExplained] = []
     ended = False
@@ -213,13 +215,13 @@ def _links(session: Session, declaration: Declaration, outcome: ValueOutcome | N
     return links
 
 
-def _gets(manifest: Manifest, declaration: Declaration, command: Any) -> bool:
+def _is_passed_to_command(manifest: Manifest, declaration: Declaration, command: Any) -> bool:
     scope = command.get("scope")
     in_scope = scope is None or declaration.variable in manifest.scopes.get(scope, ())
     return in_scope and declaration.reaches("run")
 
 
-def _lines(document: Explained) -> list[str]:
+def _format_explanation(document: Explained) -> list[str]:
     name = document["name"]
     lines = []
     if (status := document["status"]) is not None:
@@ -230,7 +232,7 @@ def _lines(document: Explained) -> list[str]:
             else ""
         )
         is_sentence = status == "invalid" and document["source"] is not None
-        state = "has no value" if status == "missing_optional" and problem else _SENTENCES[status]
+        state = "has no value" if status == "missing_optional" and problem else _STATUS_PHRASES[status]
         lines.append(f"{document['problem']}." if is_sentence else f"{name} {state}{source}{problem}.")
     if document["due"] is not None:
         lines.append(f"It {document['due']}.")
@@ -252,8 +254,13 @@ def _lines(document: Explained) -> list[str]:
     lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
     for each in document["keys"]:
         over = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
-        meaning = f": {_MEANINGS[each['key']]}" if each["place"] is None and each["key"] in _MEANINGS else ""
-        lines.append(f"  {each['key']} = {writing.value(each['value'])}  ({each['place'] or 'default'}{meaning}{over})")
+        meaning = (
+            f": {_KEY_DESCRIPTIONS[each['key']]}" if each["place"] is None and each["key"] in _KEY_DESCRIPTIONS else ""
+        )
+        lines.append(
+            f"  {each['key']} = {writing.format_toml_value(each['value'])}  "
+            f"({each['place'] or 'default'}{meaning}{over})"
+        )
     receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
     lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
     lines.append(f'Available to: {receivers} (deliver = "{document["delivery"]}")')

@@ -15,10 +15,10 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ...cli.options import ProjectOptions, RehearsedOptions, repeated
+from ...cli.options import DryRunOptions, ProjectOptions, repeated
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.terminal.progress import of_a_scan
+from ...cli.terminal.progress import make_scan_progress
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
 from ...model.settings import DEFAULT_SERVICE
@@ -26,50 +26,52 @@ from ...model.shell import quote_argument
 from .. import current
 from ..dotenv.file_names import is_dotenv_name
 from ..manifest_file import ManifestChange
-from ..needs.discovery import collect
-from ..needs.initial import Initial, initial, part_of, refuse_existing
+from ..needs.discovery import discover_variables
+from ..needs.initial import InitialManifest, build_initial_manifest, name_subproject_service, reject_existing_manifest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...model import Ref
-    from ..needs.declaration_drafts import Drafts
+    from ..needs.declaration_drafts import DeclarationDrafts
     from ..value_files import ValueFile
     from .documents import Initialized
 
 
-_MOST: Final = 5  # names in one note
+_MAX_NAMES: Final = 5  # names in one note
 
 
-class Options(RehearsedOptions, ProjectOptions):
+class Options(DryRunOptions, ProjectOptions):
     files: tuple[str, ...] = repeated("--from", "FILE", "declare only the variables in this file (repeatable)")
 
 
 def run(session: Session, options: Options) -> Result[Initialized]:
     here = os.path.realpath(os.curdir)
-    refuse_existing(here)
-    made = drafted(session, options, here, options.files)
+    reject_existing_manifest(here)
+    draft = draft_manifest(session, options, here, options.files)
     above = current.manifest(session)
-    ManifestChange(made.path, None, made.text.encode()).write(rehearse=options.dry_run)
-    if made.service == DEFAULT_SERVICE and not session.has_named_service:
+    ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
+    if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
             f"`fw migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "
             f"projects can overwrite them. To give the project its own service, delete factorywager.toml, then run "
             f"`fw migrate --undo` and `fw import`"
         )
-    return _report(made, options, [] if above is None else [*(above.declarations.keys() - made.declarations.keys())])
+    return _build_result(
+        draft, options, [] if above is None else [*(above.declarations.keys() - draft.declarations.keys())]
+    )
 
 
-def drafted(
+def draft_manifest(
     session: Session,
-    options: RehearsedOptions,
+    options: DryRunOptions,
     directory: str,
     files: Sequence[str] = (),
     *,
     service: str | None = None,
     read: Sequence[ValueFile] = (),
     entries: Mapping[str, Ref] | None = None,
-) -> Initial:
+) -> InitialManifest:
     """Draft a manifest for a directory.
 
     Args:
@@ -80,98 +82,109 @@ def drafted(
     """
     above = current.manifest(session)
 
-    def passed_over(path: str, error: FactoryWagerError) -> None:
+    def warn_skipped(path: str, error: FactoryWagerError) -> None:
         session.output.warning(f"skipped {path}: {error}")
 
-    with of_a_scan(session.output) as progress:
-        drafts = session.run(collect(directory, files, Deadline(options.timeout), passed_over, progress))
+    with make_scan_progress(session.output) as progress:
+        drafts = session.run(discover_variables(directory, files, Deadline(options.timeout), warn_skipped, progress))
     for source in read:
-        drafts.read(source, example=False)
-    _read_shapes(session, drafts)
-    drafts.stored(entries or {})
-    part = None if above is None else part_of(above, directory)
-    service = service or options.service or drafts.service() or part or _proposed(session, directory)
+        drafts.add_value_file(source, example=False)
+    _infer_stored_types(session, drafts)
+    drafts.set_entries(entries or {})
+    part = None if above is None else name_subproject_service(above, directory)
+    service = service or options.service or drafts.guess_service() or part or _propose_service(session, directory)
     if service is not None:
-        drafts.named(_named_then(session, service, drafts.places()))
-    return initial(directory, drafts, service, above=None if above is None else list(above.declarations))
+        drafts.set_entry_names(_find_legacy_names(session, service, drafts.list_places()))
+    return build_initial_manifest(directory, drafts, service, above=None if above is None else list(above.declarations))
 
 
-def _read_shapes(session: Session, drafts: Drafts) -> None:
+def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:
     """Take the types of values that the files only refer to from the store, without a prompt to unlock it."""
     operations = session.operations.internally("types")
     operations.interactive = False
-    for name, ref in drafts.referred.items():
+    for name, ref in drafts.untyped_references.items():
         with suppress(FactoryWagerError):
             value = session.run(operations.get(ref))
             if value is not None:
-                drafts.shaped(name, value.reveal())
+                drafts.add_stored_type(name, value.reveal())
                 value.wipe()
 
 
-def _named_then(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
+def _find_legacy_names(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
     """The entries that have names of version 1.3.8, as far as they can be found without a prompt."""
-    from ..other_names import named_then
+    from ..other_names import find_legacy_names
 
     operations = session.operations.internally("names")
     operations.interactive = False
     with suppress(FactoryWagerError):
-        return session.run(named_then(operations, service, variables))
+        return session.run(find_legacy_names(operations, service, variables))
     return {}
 
 
-def _proposed(session: Session, directory: str) -> str | None:
+def _propose_service(session: Session, directory: str) -> str | None:
     """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
-    from ...migration.migrations import Migrations
+    from ...migration.migrations import Migrator
     from ...migration.project import ProjectServices
 
     file = os.path.join(directory, ".env")
     try:
-        migrations = Migrations(session.operations, session.another, int(time.time()))
+        migrations = Migrator(session.operations, session.open_store, int(time.time()))
         try:
-            return ProjectServices.of([file], session.run(migrations.journals())).proposed
+            return ProjectServices.of([file], session.run(migrations.list_journals())).proposed
         finally:
             migrations.close()
     except StoreError:
         return ProjectServices.of([file], ()).proposed
 
 
-def said(made: Initial, options: RehearsedOptions) -> str:
+def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) -> str:
     """A note about the manifest that was written."""
-    count = "1 variable" if len(made.declarations) == 1 else f"{len(made.declarations) or 'no'} variables"
-    text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(made.path)} with {count}."
-    unshared = made.unshared
+    count = "1 variable" if len(draft.declarations) == 1 else f"{len(draft.declarations) or 'no'} variables"
+    text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(draft.path)} with {count}."
+    unshared = draft.unshared
     if not unshared:
         return text
-    names = ", ".join(unshared[:_MOST]) + (f" and {len(unshared) - _MOST} more" if len(unshared) > _MOST else "")
+    names = ", ".join(unshared[:_MAX_NAMES]) + (
+        f" and {len(unshared) - _MAX_NAMES} more" if len(unshared) > _MAX_NAMES else ""
+    )
     return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
 
 
-def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result[Initialized]:
+def _build_result(draft: InitialManifest, options: Options, inherited: Sequence[str]) -> Result[Initialized]:
     rows = [
-        (name, _type(keys.get("type")), _yes(keys, "secret"), _yes(keys, "required"), _first(made.places[name]))
-        for name, keys in made.declarations.items()
+        (
+            name,
+            _format_type(keys.get("type")),
+            _format_flag(keys, "secret"),
+            _format_flag(keys, "required"),
+            _format_first_location(draft.places[name]),
+        )
+        for name, keys in draft.declarations.items()
     ]
-    notes = [said(made, options), f"Secrets will be stored in the service {made.service or made.project}."]
+    notes = [
+        describe_written_manifest(draft, options),
+        f"Secrets will be stored in the service {draft.service or draft.project}.",
+    ]
     if inherited:
         more = "1 more variable is" if len(inherited) == 1 else f"{len(inherited)} more variables are"
         notes.append(f"{more} inherited from a parent manifest.")
     if not options.dry_run:
-        notes += _advise_storing(made.files)
+        notes += _advise_storing(draft.files)
     return Result(
         lambda: {
             "schema_version": 1,
-            "path": os.path.relpath(made.path),
-            "project": made.project,
-            "service": made.service or made.project,
+            "path": os.path.relpath(draft.path),
+            "project": draft.project,
+            "service": draft.service or draft.project,
             "variables": [
                 {
                     "name": name,
                     "type": keys.get("type", "string"),
                     "secret": keys.get("secret", True),
                     "required": bool(keys.get("required", True)),
-                    "found": list(made.places[name]),
+                    "found": list(draft.places[name]),
                 }
-                for name, keys in made.declarations.items()
+                for name, keys in draft.declarations.items()
             ],
             "dry_run": options.dry_run,
         },
@@ -194,17 +207,17 @@ def _advise_storing(files: Sequence[str]) -> list[str]:
     ]
 
 
-def _type(said: Any) -> str:
-    if isinstance(said, dict):
-        ((name, options),) = said.items()
+def _format_type(specification: Any) -> str:
+    if isinstance(specification, dict):
+        ((name, options),) = specification.items()
         return f"{options} {name}" if isinstance(options, str) else str(name)
-    return str(said or "string")
+    return str(specification or "string")
 
 
-def _yes(said: Any, key: str) -> str:
-    answer = said.get(key, True)
+def _format_flag(keys: Any, key: str) -> str:
+    answer = keys.get(key, True)
     return f"in {', '.join(answer)}" if isinstance(answer, list) else "yes" if answer else "no"
 
 
-def _first(places: Sequence[str]) -> str:
+def _format_first_location(places: Sequence[str]) -> str:
     return places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"

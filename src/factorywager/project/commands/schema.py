@@ -27,14 +27,14 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[SchemaDocument]:
     if options.values:
-        from ..manifest.values import values_schema
+        from ..manifest.values import build_values_schema
 
         manifest = current.project(session).manifest
-        return Result(lambda: values_schema(manifest), json=True)
+        return Result(lambda: build_values_schema(manifest), json=True)
     if options.documents:
-        from ...cli.schemas import documents_schema
+        from ...cli.schemas import build_documents_schema
 
-        return Result(documents_schema, json=True)
-    from ..manifest.schema import schema
+        return Result(build_documents_schema, json=True)
+    from ..manifest.schema import build_manifest_schema
 
-    return Result(schema, json=True)
+    return Result(build_manifest_schema, json=True)

@@ -18,7 +18,7 @@ import re
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.options import ReadingOptions, RehearsedOptions, flag, remaining
+from ...cli.options import DryRunOptions, ReadingOptions, flag, remaining
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
@@ -26,10 +26,10 @@ from ...errors import CanceledError, CorruptError, FactoryWagerError, Interactio
 from ...model.shell import quote_argument
 from ...operations import checked
 from .. import current
-from ..demands import problem_of
-from ..kinds.registry import described
-from ..outcome import ValueOutcome, ValueStatus, wipe
-from ..requirement import describe_place, spell_command
+from ..demands import find_value_problem
+from ..kinds.registry import describe_type
+from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ..requirement import describe_place, format_profile_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -39,11 +39,11 @@ if TYPE_CHECKING:
     from ..resolver import Resolver
     from .documents import SetUp
 
-_TRIES: Final = 3
-_TYPED: Final = re.compile(r"(?i)(?:pass(?:word|wd|phrase|code)?|pwd|pin)(?:_|\Z)")  # people type these
+_MAX_ATTEMPTS: Final = 3
+_PASSWORD_NAME: Final = re.compile(r"(?i)(?:pass(?:word|wd|phrase|code)?|pwd|pin)(?:_|\Z)")  # people type these
 
 
-class Options(RehearsedOptions, ReadingOptions):
+class Options(DryRunOptions, ReadingOptions):
     names: tuple[str, ...] = remaining(
         "NAMES", "variables to set up (default: all required variables that are missing or invalid)"
     )
@@ -60,7 +60,7 @@ def run(session: Session, options: Options) -> Result[SetUp]:
             setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
         failures = [setup.find_failure() for setup in setups]
     stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
-    left = [name for setup in setups for name in setup.left]
+    left = [name for setup in setups for name in setup.skipped]
     failure = next(filter(None, failures), None)
     new = [name for setup in setups for name in setup.example_only]
     document = {
@@ -72,7 +72,10 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     }
     note: str | tuple[()] = ()
     if left and failure is None and not (options.dry_run or options.optional or options.names):
-        note = f"Skipped {', '.join(left)}. Run `{spell_command(resolver.manifest, 'setup')}` to enter values later."
+        note = (
+            f"Skipped {', '.join(left)}. "
+            f"Run `{format_profile_command(resolver.manifest, 'setup')}` to enter values later."
+        )
     elif not (left or stored or new) and failure is None:
         is_edited = any(setup.has_edited_files for setup in setups)
         note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
@@ -88,34 +91,43 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     has_files = bool(resolver.manifest.dotenvs)
     has_copied = False
     if has_files:
-        from .setup_files import adopt_checkout, blank_lines, copy_examples, heed_lines, link_lines, report_new_keys
+        from .setup_files import (
+            add_blank_lines,
+            adopt_checkout,
+            apply_dotenv_lines,
+            copy_examples,
+            link_lines,
+            report_new_keys,
+        )
 
         has_copied = copy_examples(session, resolver)
-    names = resolver.inputs_of(options.names) or only
+    names = resolver.list_inputs(options.names) or only
     outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
-    wipe(outcomes)
+    wipe_outcomes(outcomes)
     setup = _Setup(session, options, resolver, options.names or only)
     setup.has_edited_files = has_copied
     for outcome in outcomes.values():
         if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
-    wanted = list(setup.wanted((heed_lines(resolver, outcomes) if has_files else outcomes).values()))
+    wanted = list(setup.select_missing((apply_dotenv_lines(resolver, outcomes) if has_files else outcomes).values()))
     advice = None
     if wanted:
-        from .team_advice import team_advice
+        from .team_advice import suggest_team_file
 
-        advice = team_advice(session, [outcome.name for outcome in wanted])
+        advice = suggest_team_file(session, [outcome.name for outcome in wanted])
         if advice is not None:
             session.output.note(advice)
     may_edit = has_files and not options.dry_run
     try:
         for number, outcome in enumerate(wanted, 1):
-            setup.one(outcome, f"{number} of {len(wanted)}")
-        setup.groups(outcomes)
-        is_done = may_edit and not (advice and setup.left)  # otherwise, empty lines would hide the team's values
+            setup.set_up_variable(outcome, f"{number} of {len(wanted)}")
+        setup.ask_for_groups(outcomes)
+        is_done = may_edit and not (advice and setup.skipped)  # otherwise, empty lines would hide the team's values
         if is_done and not options.names:
-            left = [each for each in wanted if each.name in setup.left and each.status is ValueStatus.MISSING_REQUIRED]
-            blank_lines(session, resolver, [each.name for each in left if resolver.destination(each.declaration)])
+            left = [
+                each for each in wanted if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
+            ]
+            add_blank_lines(session, resolver, [each.name for each in left if resolver.destination(each.declaration)])
     finally:
         if may_edit:
             setup.has_edited_files |= link_lines(session, resolver, [*options.names, *dict(setup.stored)])
@@ -125,7 +137,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names:
         asked = {outcome.name for outcome in wanted}
-        setup.leave(
+        setup.report_already_set(
             [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
         )
     return setup
@@ -147,11 +159,11 @@ class _Setup:
         self._resolver = resolver
         self._names = names
         self.stored: list[tuple[str, str]] = []
-        self.left: list[str] = []
+        self.skipped: list[str] = []
         self.example_only: list[str] = []
         self.has_edited_files = False
 
-    def wanted(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
+    def select_missing(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
         """The values to ask for, in the order of the files."""
         statuses = {ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE, ValueStatus.INVALID}
         if self._options.optional or self._options.names:
@@ -163,140 +175,142 @@ class _Setup:
             elif outcome.status in statuses and declaration.compose is None:
                 yield outcome
 
-    def groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
+    def ask_for_groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
         """Ask for the values that the rules of groups demand: each member in turn, until the rule holds."""
         manifest = self._resolver.manifest
-        there = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
-        for group in manifest.broken_groups(there, list(outcomes)):
+        present = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
+        for group in manifest.broken_groups(present, list(outcomes)):
             if group.rule == "at_most_one" or (group.rule == "exactly_one" and group.present):
                 continue  # there is too much, and nothing to ask for
             self._session.output.note(str(group))
-            asked = [name for name in group.members if name not in there and name not in self.left]
+            asked = [name for name in group.members if name not in present and name not in self.skipped]
             for number, name in enumerate(asked, 1):
-                self.one(outcomes[name], f"{number} of {len(asked)}")
+                self.set_up_variable(outcomes[name], f"{number} of {len(asked)}")
                 if group.rule != "all_or_none" and any(name == stored for stored, _ in self.stored):
                     break
 
-    def leave(self, there: Sequence[ValueOutcome]) -> None:
+    def report_already_set(self, present: Sequence[ValueOutcome]) -> None:
         """Print the commands that replace values that were named and exist: `setup` does not ask for them."""
-        for outcome in there:
+        for outcome in present:
             destination = self._resolver.destination(outcome.declaration)
             if destination is not None:
-                ref = self._session.run(destination.other(outcome.declaration))
+                ref = self._session.run(destination.choose_replacement_ref(outcome.declaration))
                 words = f"fw set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
                 self._session.output.note(f"{outcome.name} is already set. To replace it, run `{words}`.")
 
-    def one(self, outcome: ValueOutcome, number: str) -> None:
+    def set_up_variable(self, outcome: ValueOutcome, number: str) -> None:
         """Explain a value and its destination, ask for it, check it, store it."""
         declaration = outcome.declaration
-        say = self._session.output.note
-        say(f"{outcome.name} ({number}){': ' + declaration.about if declaration.about else ''}")
-        for line in _hints(declaration):
-            say(f"  {line}")
+        note = self._session.output.note
+        note(f"{outcome.name} ({number}){': ' + declaration.about if declaration.about else ''}")
+        for line in _describe_declaration(declaration):
+            note(f"  {line}")
         if outcome.status is ValueStatus.INVALID:
-            say(f"  The current value is invalid: {outcome.problem}")
+            note(f"  The current value is invalid: {outcome.problem}")
         destination = self._resolver.destination(declaration)
         if destination is None:
-            say(
+            note(
                 f"  This variable is not read from a store. Set it in "
-                f"{' or '.join(map(describe_place, self._resolver.places(declaration)))}."
+                f"{' or '.join(map(describe_place, self._resolver.describe_sources(declaration)))}."
             )
-            self.left.append(outcome.name)
+            self.skipped.append(outcome.name)
             return
         if outcome.status is ValueStatus.WOULD_GENERATE:
             self._generate(outcome)
             return
-        is_there = outcome.status is ValueStatus.INVALID
-        ref = self._session.run(destination.other(declaration) if is_there else destination.new(declaration))
+        exists = outcome.status is ValueStatus.INVALID
+        ref = self._session.run(
+            destination.choose_replacement_ref(declaration) if exists else destination.choose_new_ref(declaration)
+        )
         place = f"{destination.name} ({destination.operations.name}: {ref})"
-        say(
+        note(
             f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "
             f"{destination.operations.name})"
         )
         if self._options.dry_run:
-            self.left.append(outcome.name)
+            self.skipped.append(outcome.name)
             return
-        value = self._asked(declaration)
+        value = self._ask_for_value(declaration)
         if value is None:
-            self.left.append(outcome.name)
+            self.skipped.append(outcome.name)
             return
         try:
             # the entry was missing a moment ago: a value that another program has stored since stays
-            write = checked.overwrite if is_there else checked.create
+            write = checked.overwrite if exists else checked.create
             self._session.run(write(destination.operations, ref, value))
         finally:
             value.wipe()
         self.stored.append((outcome.name, place))
-        say(f"  Stored {outcome.name}.")
+        note(f"  Stored {outcome.name}.")
 
     def _generate(self, outcome: ValueOutcome) -> None:
         if self._options.dry_run:
             self._session.output.note("  Would generate a value.")
             return
-        made = self._session.run(self._resolver.resolve_all([outcome.name], mint=True))
-        wipe(made)
-        self._resolver.require(made)
-        place = made[outcome.name].source or ""
+        generated = self._session.run(self._resolver.resolve_all([outcome.name], mint=True))
+        wipe_outcomes(generated)
+        self._resolver.require(generated)
+        place = generated[outcome.name].source or ""
         self.stored.append((outcome.name, place))
         self._session.output.note(
             f"  Generated a value and saved it to {describe_place(place.removesuffix(', generated'))}."
         )
 
-    def _asked(self, declaration: Declaration) -> Secret | None:
+    def _ask_for_value(self, declaration: Declaration) -> Secret | None:
         """A valid value; ``None`` if the user skipped it."""
         if len(self._options.names) == 1 and not self._session.at_terminal and not os.isatty(0):
             value = read_secret(self._session, "-", declaration.variable)
-            problem = problem_of(declaration, value)
+            problem = find_value_problem(declaration, value)
             if problem is not None:
                 value.wipe()
                 raise CorruptError(f"{declaration.variable} {problem}; nothing was stored")
             return value
-        for _ in range(_TRIES):
+        for _ in range(_MAX_ATTEMPTS):
             try:
-                value = self._typed(declaration)
+                value = self._prompt(declaration)
             except CanceledError:
                 self._session.output.note("  Skipped.")
                 return None
             except InteractionNotAllowedError as error:
-                setup = spell_command(self._resolver.manifest, "setup")
+                setup = format_profile_command(self._resolver.manifest, "setup")
                 error.hint = f"{error.hint}, or pipe one value at a time into `{setup} {declaration.variable}`"
                 raise
-            problem = problem_of(declaration, value)
+            problem = find_value_problem(declaration, value)
             if problem is None:
                 return value
             value.wipe()
             self._session.output.note(f"  Not stored: {declaration.variable} {problem}.")
         return None
 
-    def _typed(self, declaration: Declaration) -> Secret:
+    def _prompt(self, declaration: Declaration) -> Secret:
         prompts = self._session.prompts
         question = f"Value for {declaration.variable}"
         if not declaration.secret:
             from ...model import Secret
 
             return Secret(prompts.line(question))
-        return prompts.new_secret(question) if _TYPED.search(declaration.variable) else prompts.secret(question)
+        return prompts.new_secret(question) if _PASSWORD_NAME.search(declaration.variable) else prompts.secret(question)
 
     def find_failure(self) -> FactoryWagerError | None:
         """The error that `run` would report now; a variable that the user has named must have a value."""
         if self._options.dry_run:
             return None
         outcomes = self._session.run(self._resolver.resolve_all(self._names, files_first=not self._options.names))
-        wipe(outcomes)
+        wipe_outcomes(outcomes)
         try:
             self._resolver.require(outcomes, at_run=False)
         except FactoryWagerError as error:
-            setup, explain = (spell_command(self._resolver.manifest, each) for each in ("setup", "explain"))
+            setup, explain = (format_profile_command(self._resolver.manifest, each) for each in ("setup", "explain"))
             error.hint = f"run `{setup}` to try again, or `{explain} NAME` to see where a variable is looked up"
             return error
         return None
 
 
-def _hints(declaration: Declaration) -> Sequence[str]:
-    said = [("Docs:", declaration.docs), ("Example:", declaration.example), ("Owner:", declaration.owner)]
-    lines = [f"{word} {text}" for word, text in said if text]
+def _describe_declaration(declaration: Declaration) -> Sequence[str]:
+    labeled = [("Docs:", declaration.docs), ("Example:", declaration.example), ("Owner:", declaration.owner)]
+    lines = [f"{word} {text}" for word, text in labeled if text]
     if declaration.type != "string":
-        lines.append(f"Expected {described(declaration.type)}")
+        lines.append(f"Expected {describe_type(declaration.type)}")
     if declaration.deprecated:
         lines.append(f"Deprecated: {declaration.deprecated}")
     return lines

@@ -11,14 +11,14 @@ from ...migration.importing.cautions import join_names
 from ...migration.importing.linking import list_example_only, plan_blanks, plan_copies, plan_links
 from ...overview.dotenv_warnings import find_hiding_lines
 from .. import current
-from ..dotenv.values import is_sample, list_parts
-from ..folders import record_of, service_of
-from ..manifest.compiled import DEFAULT
-from ..outcome import ValueOutcome, ValueStatus, revealed
+from ..dotenv.values import is_sample, list_used_variables
+from ..folders import find_folder_service, plan_service_record
+from ..manifest.compiled import DEFAULT_PROFILE
+from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ..dotenv.layout import Layout
+    from ..dotenv.layout import DotenvLayout
     from ..resolver import Resolver
 
 
@@ -35,15 +35,15 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
     return has_copied
 
 
-def heed_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
+def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
     """Adjust outcomes for prompting: a sample counts as missing, and a line built from others is skipped."""
     kept = {}
     for name, outcome in outcomes.items():
         layout = resolver.dotenv.by_name.get(name)
-        home = None if layout is None else layout.find_home(name)
+        home = None if layout is None else layout.find_primary_file(name)
         if layout is None or home is None or home.lines[name].form != "value":
             kept[name] = outcome
-        elif not list_parts(home.lines[name].text):
+        elif not list_used_variables(home.lines[name].text):
             is_missing = outcome.source == home.path and is_sample(layout, home.lines[name])
             kept[name] = outcome._replace(status=ValueStatus.MISSING_REQUIRED) if is_missing else outcome
     return kept
@@ -55,7 +55,7 @@ def link_lines(session: Session, resolver: Resolver, wanted: Collection[str]) ->
     dotenv = resolver.dotenv
     outcomes = session.run(resolver.resolve_all(list(dotenv.by_name)))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
-    values = revealed(outcomes)
+    values = reveal_and_wipe(outcomes)
     for layout in dotenv.layouts:
         stored = {name: value for name, value in values.items() if name in is_stored and dotenv.by_name[name] is layout}
         deadline = Deadline(session.options.timeout)
@@ -67,10 +67,10 @@ def link_lines(session: Session, resolver: Resolver, wanted: Collection[str]) ->
     return has_linked
 
 
-def blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
+def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
     """Give the skipped secrets an empty line, so that `run` does without them."""
     manifest, dotenv = resolver.manifest, resolver.dotenv
-    if manifest.profiles[-1] != DEFAULT:  # a line in .env would count for every profile
+    if manifest.profiles[-1] != DEFAULT_PROFILE:  # a line in .env would count for every profile
         return
     unused = [name for name in skipped if not (manifest.origin(name, "required") or dotenv.find_disabled(name))]
     for layout in dotenv.layouts:
@@ -83,8 +83,8 @@ def blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) ->
 def adopt_checkout(session: Session, resolver: Resolver) -> None:
     """Make the files decide from now on, as after an import, and name the lines that hide a stored value."""
     for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
-        if service_of(folder, above=False) is None:
-            change = record_of(folder, current.project_of(session, (), folder).manifest.service)
+        if find_folder_service(folder, above=False) is None:
+            change = plan_service_record(folder, current.load_project(session, (), folder).manifest.service)
             if change is not None:
                 change.write()
     del resolver.dotenv
@@ -92,7 +92,7 @@ def adopt_checkout(session: Session, resolver: Resolver) -> None:
         session.output.warning(warning)
 
 
-def report_new_keys(session: Session, layouts: Sequence[Layout]) -> list[str]:
+def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[str]:
     """Name the variables that only an example file has, and return them.  Many are optional, so none is added."""
     found = []
     for path, example, names in (each for layout in layouts for each in list_example_only(layout)):

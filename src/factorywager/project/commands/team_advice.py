@@ -7,27 +7,27 @@ from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...stores.team.file import FILE, STORE
-from ...team_admin.team import Teams
+from ...team_admin.team import TeamOperations
 from .. import current
-from ..team_file import BY_HAND, in_team_file
+from ..team_file import MANUAL_SETUP_HINT, find_in_team_file
 
 if TYPE_CHECKING:
     from ...cli.session import Session
 
 
-def team_advice(session: Session, missing: Sequence[str]) -> str | None:
+def suggest_team_file(session: Session, missing: Sequence[str]) -> str | None:
     """Explain how to get these variables from the team file; ``None`` if it has none or is already used."""
     manifest = current.project(session).manifest
-    there = [] if manifest.reads_team else in_team_file(manifest, missing)
-    if not there:
+    available = [] if manifest.reads_team else find_in_team_file(manifest, missing)
+    if not available:
         return None
-    has = f"the team file {FILE} contains {', '.join(there)}"
-    operations = session.another(STORE)
+    has = f"the team file {FILE} contains {', '.join(available)}"
+    operations = session.open_store(STORE)
     operations.interactive = False  # a search for values never prompts
     try:
-        session.run(Teams(operations).status())
+        session.run(TeamOperations(operations).status())
     except FactoryWagerError as error:
         return f"{has}, but you cannot read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
     finally:
         operations.close()
-    return f"{has}; to use it, {BY_HAND}"
+    return f"{has}; to use it, {MANUAL_SETUP_HINT}"

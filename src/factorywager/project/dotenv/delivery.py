@@ -14,34 +14,34 @@ from ...errors import ConflictError, FactoryWagerError, LockedError, NotFoundErr
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ...model.ref import entry_name
-from ...model.reference import SCHEME, written
+from ...model.reference import SCHEME, format_reference
 from ...model.settings import FORWARDED
-from ..outcome import ValueOutcome, ValueStatus, revealed
-from .forms import encode_value, find_obstacle, list_unserved
+from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from .forms import encode_value, find_obstacle, list_needing_preload
 from .lines import name_shadowed_entry
 from .loaders import TOX, TURBO
 from .preload import add_preloads
-from .routing import Routing
-from .values import read_caller
+from .routing import VariableRouter
+from .values import read_caller_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
     from ..manifest.compiled import Manifest
     from ..resolver import Resolver
-    from .layout import DotenvFile, Layout
-    from .lines import Line
-    from .loaders import Loader
+    from .layout import DotenvFile, DotenvLayout
+    from .lines import DotenvLine
+    from .loaders import DotenvLoader
 
 
-class Request(NamedTuple):
+class DeliveryRequest(NamedTuple):
     """Describes the program that a delivery is for, and how to report problems.
 
     Attributes:
         environment: the caller's variables.
         warn: shows a warning to the user.
         words: the command, if it is known.
-        level: as for `project.delivery.visible`.
+        level: as for `project.delivery.list_deliverable`.
         named: the variables that the user asked for by name; they are set whatever the files say.
         admits: whether the program may get a variable's value from another profile, file or app.
         callers_first: whether the caller's variables win over stored values.
@@ -66,10 +66,10 @@ class Request(NamedTuple):
     may_edit: bool = False
 
 
-def limit_names(
+def make_name_filter(
     manifest: Manifest, visible: Collection[str], only: Collection[str], besides: Collection[str], *, is_scoped: bool
 ) -> Callable[[str], bool]:
-    """`Request.admits` for a program that sees these of the project's own declarations."""
+    """`DeliveryRequest.admits` for a program that sees these of the project's own declarations."""
     seen = frozenset(visible)
 
     def admits(name: str) -> bool:
@@ -80,7 +80,7 @@ def limit_names(
     return admits
 
 
-class Delivery:
+class DotenvDelivery:
     """The variables for one program.
 
     Call `relax_requirements` before the outcomes are checked, then `compute_variables`.
@@ -95,7 +95,7 @@ class Delivery:
         services: of the apps of a monorepo that gave plain variables, by variable.
     """
 
-    def __init__(self, resolver: Resolver, request: Request) -> None:
+    def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
         self.known: set[str] = set()
@@ -104,28 +104,28 @@ class Delivery:
         self.services: dict[str, str] = {}
         self._resolver = resolver
         self._request = request
-        environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
-        self.routing = Routing(
+        environment = resolver.dotenv.select_caller_variables(request.environment, callers_first=request.callers_first)
+        self.routing = VariableRouter(
             request.words, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
         )
-        self._others: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
+        self._other_secrets: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
-        self._unserved: set[Loader] = set()
+        self._need_preload: set[DotenvLoader] = set()
         self._blank: list[str] = []  # the variables whose empty lines decide
         self._tox_folders: list[str] = []
         resolver.operations.unlocker.announce(self._list_entries)
 
-    def excuse(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
+    def relax_requirements(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
         """Return the outcomes to check, without requiring those that a dotenv file sets or does not use."""
         dotenv, kept = self._resolver.dotenv, {}
         for name, outcome in outcomes.items():
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
             if outcome.is_present or dotenv.find_fallback(name, self.routing.is_loaded) is None:
-                kept[name] = self._excuse_absent(outcome)
+                kept[name] = self._relax_if_absent(outcome)
         return kept
 
-    def arrange(self, values: Mapping[str, str]) -> Flow[None]:
+    def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
         """Fill the attributes.
 
         Args:
@@ -144,14 +144,14 @@ class Delivery:
                 plain[name] = value
         for layout in dotenv.layouts:
             own = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
-            yield from self._serve(resolver, layout, own, plain)
-            if any(not self._is_callers(resolver, name) for name in own):
+            yield from self._deliver_folder(resolver, layout, own, plain)
+            if any(not self._is_set_by_caller(resolver, name) for name in own):
                 self.routing.check_files(layout)
         if self._request.serves_members:
-            yield from self._serve_members(plain)
+            yield from self._deliver_members(plain)
         self.variables |= plain
         self.unset = [name for name in self.unset if name not in plain]
-        self.variables |= add_preloads(self._unserved, {**self._request.environment, **self.variables})
+        self.variables |= add_preloads(self._need_preload, {**self._request.environment, **self.variables})
         if self._tox_folders and self.variables:
             from .tox import pass_through_tox
 
@@ -190,15 +190,18 @@ class Delivery:
         return {}
 
     def name_secrets(self, taken: Collection[str]) -> dict[str, str]:
-        """The secrets that `arrange` added, for masking.  A name that is in use gets a number: ``API_KEY_2``."""
+        """The secrets that `compute_variables` added, for masking.
+
+        A name that is in use gets a number: ``API_KEY_2``.
+        """
         named: dict[str, str] = {}
-        for name, value in dict.fromkeys(self._others):
+        for name, value in dict.fromkeys(self._other_secrets):
             labels = (f"{name}_{number}" if number > 1 else name for number in count(1))
             named[next(label for label in labels if label not in named and label not in taken)] = value
         return named
 
     def _list_entries(self) -> Iterator[Ref]:
-        """The entries that `arrange` may read from other apps and from the files of the command's mode."""
+        """The entries that `compute_variables` may read from other apps and from the files of the command's mode."""
         admits = self._request.admits
         for resolver in chain([self._resolver], self._resolver.open_members()):
             for layout in resolver.dotenv.layouts:
@@ -211,12 +214,12 @@ class Delivery:
 
     # --- one folder ---------------------------------------------------------------------------
 
-    def _excuse_absent(self, outcome: ValueOutcome) -> ValueOutcome:
+    def _relax_if_absent(self, outcome: ValueOutcome) -> ValueOutcome:
         name, dotenv = outcome.name, self._resolver.dotenv
         is_missing = outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
         if not is_missing or (why := dotenv.explain_absence(name)) is None:
             return outcome
-        if dotenv.find_decider(name) is not None:
+        if dotenv.find_overriding_file(name) is not None:
             self._blank.append(name)
             self._from_files.add(name)
         elif dotenv.find_disabled(name) is None and self._resolver.manifest.requires(outcome.declaration):
@@ -228,20 +231,23 @@ class Delivery:
         for layout in resolver.dotenv.layouts if self._request.may_edit else ():
             own = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
             late = [name for name in own if self.routing.needs_reference(layout, name, values[name])]
-            homes = [(file, [name for name in late if layout.find_home(name) is file]) for file in layout.imported]
+            homes = [
+                (file, [name for name in late if layout.find_primary_file(name) is file]) for file in layout.imported
+            ]
             for file, names in homes:
                 if names:
                     from .relinking import relink_comments
 
                     if (yield from relink_comments(layout, file, names)):
                         self._request.warn(
-                            f"another dotenv file now sets {', '.join(names)}, so {_show(file)} was updated to let "
+                            f"another dotenv file now sets {', '.join(names)}, so {_format_path(file)} was "
+                            "updated to let "
                             f"your dotenv loader decide between them"
                         )
                     layout.reload()
 
-    def _is_plain(self, layout: Layout, name: str, value: str) -> bool:
-        if name in self._request.named or self._is_callers(self._resolver, name):
+    def _is_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
+        if name in self._request.named or self._is_set_by_caller(self._resolver, name):
             return True
         profiles = self._resolver.manifest.profiles
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
@@ -254,11 +260,11 @@ class Delivery:
             self.routing.check_parts(layout, name, parts)
         return self.routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
 
-    def _is_callers(self, resolver: Resolver, name: str) -> bool:
-        return self._request.callers_first and resolver.dotenv.read_caller(name) is not None
+    def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
+        return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
 
-    def _serve(
-        self, resolver: Resolver, layout: Layout, values: Mapping[str, str], plain: dict[str, str]
+    def _deliver_folder(
+        self, resolver: Resolver, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]
     ) -> Flow[None]:
         """Set the variables of the references in one folder's files.
 
@@ -269,7 +275,7 @@ class Delivery:
         if TOX in layout.table.loaders:
             self._tox_folders += [layout.table.directory, layout.top]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
-        values = {**values, **(yield from self._serve_undeclared(resolver, layout, plain))}
+        values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
         self.routing.check_unresolved(layout, plain)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
@@ -279,12 +285,14 @@ class Delivery:
                 found = {}
                 plain |= yield from self._read_comments(resolver, layout, file)
             # the caller's variable does not replace what the file had: some loaders prefer the file
-            unread = [each for each in lines if each.name not in found or self._is_callers(resolver, each.name)]
+            unread = [each for each in lines if each.name not in found or self._is_set_by_caller(resolver, each.name)]
             found |= yield from self._read_lines(resolver, layout, file, unread)
             for line in lines:
                 self._set_reference(layout, file, line, found.get(line.name), plain)
 
-    def _serve_undeclared(self, resolver: Resolver, layout: Layout, plain: dict[str, str]) -> Flow[dict[str, str]]:
+    def _deliver_undeclared(
+        self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
+    ) -> Flow[dict[str, str]]:
         """Read the secrets that were imported on another branch: the file has their lines, and this manifest has not.
 
         A line can name only what a manifest could without `fw allow`: an entry of this project.  The entries of
@@ -299,9 +307,11 @@ class Delivery:
             name = line.name
             refs = [Ref(service, entry) for service in resolver.manifest.services for entry in (entry_name(name), name)]
             refs = [ref for ref in refs if ref not in declared]
-            is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
+            is_set_by_caller = (
+                request.callers_first and read_caller_value(layout, name, request.environment) is not None
+            )
             if line.form != "reference":
-                refs = [] if is_callers else _select_refs(line, refs)
+                refs = [] if is_set_by_caller else _select_refs(line, refs)
             if not refs or not request.admits(name):
                 continue
             value, text = None, f"{name} has a line in the dotenv file, but is not declared in the manifest"
@@ -315,26 +325,26 @@ class Delivery:
                     request.advise(f"{text}; run `fw import` to declare it, or remove the line")
                 continue
             found[name] = value
-            is_wanted = not is_callers and (
+            is_wanted = not is_set_by_caller and (
                 resolver is self._resolver or line.form != "reference" or _needs_plain(layout)
             )
             if is_wanted and self.routing.allows_plain(layout, name, value, is_stored=True):
                 plain[name] = value
-        self._others += found.items()
+        self._other_secrets += found.items()
         return found
 
-    def _read_comments(self, resolver: Resolver, layout: Layout, file: DotenvFile) -> Flow[dict[str, str]]:
+    def _read_comments(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> Flow[dict[str, str]]:
         """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
         lines = [line for line in file.lines.values() if line.is_moved and line.form != "reference"]
         lines = [line for line in lines if not line.is_shadowed]
         if not lines or not self.routing.is_loaded(layout, file):
             return {}
-        unset = [line for line in lines if not self._is_callers(resolver, line.name)]
+        unset = [line for line in lines if not self._is_set_by_caller(resolver, line.name)]
         self.modes.update([file.mode] if unset and file.mode else ())
         return (yield from self._read_lines(resolver, layout, file, unset))
 
     def _read_lines(
-        self, resolver: Resolver, layout: Layout, file: DotenvFile, lines: Sequence[Line]
+        self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile, lines: Sequence[DotenvLine]
     ) -> Flow[dict[str, str]]:
         """The stored values that these lines stand for, as far as the program may see them."""
         self.known.update(line.name for line in lines)
@@ -347,13 +357,16 @@ class Delivery:
             if source.manifest.needs_reason and source.operations.caller.reason is None:
                 if self.routing.is_loaded(layout, file):
                     self._request.warn(
-                        f"skipped the secrets in {_show(file)}; add `--profile {file.mode} --reason TEXT` to load them"
+                        f"skipped the secrets in {_format_path(file)}; add `--profile {file.mode} --reason TEXT` "
+                        "to load them"
                     )
                 return {}
             declared = source.manifest.declarations
             for line in lines:
                 if line.name not in declared:
-                    self._request.warn(f"{_show(file)} refers to {line.name}, which is not declared in the manifest")
+                    self._request.warn(
+                        f"{_format_path(file)} refers to {line.name}, which is not declared in the manifest"
+                    )
             lines = [
                 each for each in lines if each.name in declared and declared[each.name].reaches(self._request.level)
             ]
@@ -365,13 +378,14 @@ class Delivery:
                     found |= yield from self._read_shadowed(source, file, line.name, skipped)
             if skipped:
                 self._request.warn(
-                    f"skipped {', '.join(skipped)} in {_show(file)} (protected); add `--profile {file.mode}` if the "
+                    f"skipped {', '.join(skipped)} in {_format_path(file)} (protected); add `--profile "
+                    f"{file.mode}` if the "
                     f"command uses that file"
                 )
         finally:
             if not is_same:
                 source.close()
-        self._others += found.items()
+        self._other_secrets += found.items()
         return found
 
     def _read_shadowed(
@@ -390,7 +404,7 @@ class Delivery:
             skipped.append(name)
             return {}
         if value is None:
-            self._request.warn(f"the value of {name} in {_show(file)} is not in the store")
+            self._request.warn(f"the value of {name} in {_format_path(file)} is not in the store")
         return {} if value is None else {name: value}
 
     def _resolve(
@@ -420,43 +434,46 @@ class Delivery:
             words = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
             self._request.warn(f"no value for {missing}; run `{words}`{'' if folder == '.' else f' in {folder}'}")
         finally:
-            values = revealed(outcomes)
+            values = reveal_and_wipe(outcomes)
         return {name: value for name, value in values.items() if name not in in_files}
 
     def _set_reference(
-        self, layout: Layout, file: DotenvFile, line: Line, value: str | None, plain: dict[str, str]
+        self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]
     ) -> None:
         """Set one reference's variable; it is empty without a value, so that no loader yields the reference itself."""
         name, loaders, request = line.name, layout.loaders, self._request
-        is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
+        is_set_by_caller = request.callers_first and read_caller_value(layout, name, request.environment) is not None
         is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
-        if is_changed and not is_callers and name not in request.named:
+        if is_changed and not is_set_by_caller and name not in request.named:
             del plain[name]  # the loader would expand its $
         if value is None and request.is_hook:
             return  # `run` sets it
         # Where only the plain variable can deliver the value, the routing has said why it is withheld, if it is.
-        is_routed = layout.find_home(name) is file and not (is_changed or line.is_shadowed)
+        is_routed = layout.find_primary_file(name) is file and not (is_changed or line.is_shadowed)
         needs_plain = is_routed and find_obstacle(loaders, value or "", has_plain=False) is not None
-        has_plain = is_callers or name in plain or needs_plain
-        unserved = list_unserved(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
-        stuck = next((each for each in unserved if not each.preloadable), None)
-        if stuck is not None and value:
-            request.warn(f"{stuck.title} cannot expand the reference for {name} in {_show(file)}, so it gets no value")
+        has_plain = is_set_by_caller or name in plain or needs_plain
+        unserved = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
+        unsupported = next((each for each in unserved if not each.preloadable), None)
+        if unsupported is not None and value:
+            request.warn(
+                f"{unsupported.title} cannot expand the reference for {name} in {_format_path(file)}, so it "
+                "gets no value"
+            )
         text = encode_value(loaders, value or "", preload=bool(unserved))
         if text is None:
             raise ConflictError(
                 f"the value of {name} contains characters that your dotenv loader would alter when it reads "
-                f"{_show(file)}",
+                f"{_format_path(file)}",
                 hint=f"run `fw set {name}` to store a value without $, quotes or backslashes",
             )
-        self._unserved.update(unserved)
+        self._need_preload.update(unserved)
         self.variables[line.text] = text
         if value and text != value:
-            self._others.append((name, text))
+            self._other_secrets.append((name, text))
 
     # --- a monorepo ---------------------------------------------------------------------------
 
-    def _serve_members(self, own: dict[str, str]) -> Flow[None]:
+    def _deliver_members(self, own: dict[str, str]) -> Flow[None]:
         """Deliver to the apps below the project's own folder.  Their loaders keep the values apart.
 
         Args:
@@ -471,7 +488,7 @@ class Delivery:
                 for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
                     setters.setdefault(name, set()).add(folder)
                 if not self._request.is_hook or member.is_allowed():
-                    for name, value in (yield from self._serve_member(member)).items():
+                    for name, value in (yield from self._deliver_member(member)).items():
                         plain.setdefault(name, {})[folder] = value
                         if name not in own:
                             self.services[name] = member.manifest.service
@@ -488,7 +505,7 @@ class Delivery:
                     f"that app's value"
                 )
 
-    def _serve_member(self, member: Resolver) -> Flow[dict[str, str]]:
+    def _deliver_member(self, member: Resolver) -> Flow[dict[str, str]]:
         """Deliver to one app, and return the values that need a plain variable."""
         request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
         self._resolver.dotenv.watched += [*member.project.present, *layout.watched]
@@ -497,17 +514,17 @@ class Delivery:
             name for name in layout.table.variables if request.admits(name) and declared[name].reaches(request.level)
         ]
         values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
-        self._others += values.items()
+        self._other_secrets += values.items()
         yield from self._relink(member, values)
         plain: dict[str, str] = {}
         for name, value in values.items():
             line = layout.find_line(name)
             is_needed = line is None or line.form != "reference" or _needs_plain(layout)
-            if self._is_callers(member, name):
+            if self._is_set_by_caller(member, name):
                 continue
             if name in request.named or (is_needed and self.routing.allows_plain(layout, name, value, is_stored=True)):
                 plain[name] = value
-        yield from self._serve(member, layout, values, plain)
+        yield from self._deliver_folder(member, layout, values, plain)
         return plain
 
 
@@ -518,23 +535,23 @@ def _read_first(operations: Operations, refs: Sequence[Ref]) -> Flow[str | None]
     return None
 
 
-def _select_refs(line: Line, refs: Sequence[Ref]) -> list[Ref]:
+def _select_refs(line: DotenvLine, refs: Sequence[Ref]) -> list[Ref]:
     """Those that the line's ``fw://…`` names, in whichever store."""
     address = line.text.strip("'\"").removeprefix(SCHEME).rpartition("@")[2]
-    return [ref for ref in refs if written(ref) == SCHEME + address]
+    return [ref for ref in refs if format_reference(ref) == SCHEME + address]
 
 
-def _needs_plain(layout: Layout) -> bool:
+def _needs_plain(layout: DotenvLayout) -> bool:
     return any(not each.expands and not each.preloadable for each in layout.loaders)
 
 
-def _is_moved(line: Line | None) -> bool:
+def _is_moved(line: DotenvLine | None) -> bool:
     return line is not None and line.is_moved
 
 
-def _is_value(line: Line | None) -> bool:
+def _is_value(line: DotenvLine | None) -> bool:
     return line is not None and not line.is_moved and bool(line.text.strip("'\""))
 
 
-def _show(file: DotenvFile) -> str:
+def _format_path(file: DotenvFile) -> str:
     return os.path.relpath(file.path)

@@ -7,18 +7,24 @@ from typing import Final
 
 LOCAL_SUFFIX: Final = ".local"
 
-_USUAL: Final = (".env", ".env.local")
-_SAMPLE: Final = frozenset({"example", "sample", "template"})
-_EXAMPLE: Final = _SAMPLE | {"dist", "tmpl", "tpl", "defaults", "schema"}  # only as a whole part: schema-registry.env
+_USUAL_NAMES: Final = (".env", ".env.local")
+_SAMPLE_WORDS: Final = frozenset({"example", "sample", "template"})
+_EXAMPLE_WORDS: Final = _SAMPLE_WORDS | {
+    "dist",
+    "tmpl",
+    "tpl",
+    "defaults",
+    "schema",
+}  # only as a whole part: schema-registry.env
 _OTHER_FORMATS: Final = (
     ".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".sh", ".js", ".cjs", ".mjs", ".ts", ".mts",
     ".py", ".php", ".rb", ".go", ".md", ".txt", ".enc", ".age", ".gpg", ".vault", ".keys", ".me",
 )  # fmt: skip
 
 # Compiled when they are first used: most runs see only the usual names.
-_OF_PROFILE: Final = r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\.local)?"
+_PROFILE_PATTERN: Final = r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\.local)?"
 # the copy that an editor or a person has left, such as .env.bak, .env.local~, .env.production.old and .env copy
-_COPY: Final = (
+_COPY_PATTERN: Final = (
     r"(?i).*(?:~|#|[ ._-](?:bak|bk|bkp|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+|\(\d+\)))"
     r"(?:[ ._-]?\d+)*+|.* (?:copy|\(\d+\))\.\w+"
 )
@@ -36,22 +42,22 @@ def is_example(file: str) -> bool:
     """Whether a file of this name is an example of another one."""
     name = file.replace("\\", "/").rpartition("/")[2].lower()
     words = name.replace("-", ".").replace("_", ".").split(".")
-    if "env" in words[:2] and not _SAMPLE.isdisjoint(words[1:]):  # .env.dev-sample, env_example
+    if "env" in words[:2] and not _SAMPLE_WORDS.isdisjoint(words[1:]):  # .env.dev-sample, env_example
         return True
-    return not _EXAMPLE.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
+    return not _EXAMPLE_WORDS.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 
 def is_copy(file: str) -> bool:
     """Whether a file's name marks it as an old copy of another one, which no program reads."""
-    return file not in _USUAL and re.fullmatch(_COPY, file) is not None
+    return file not in _USUAL_NAMES and re.fullmatch(_COPY_PATTERN, file) is not None
 
 
-def profile_of(file: str) -> str | None:
+def parse_profile(file: str) -> str | None:
     """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
-    found = None if file in _USUAL or is_copy(file) else re.fullmatch(_OF_PROFILE, file)
+    found = None if file in _USUAL_NAMES or is_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
     return found and found[1]
 
 
 def parse_mode(name: str) -> str | None:
     """The mode in which loaders read a file.  An example that a project loads has none."""
-    return None if is_example(name) else profile_of(name)
+    return None if is_example(name) else parse_profile(name)

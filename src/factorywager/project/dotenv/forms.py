@@ -7,14 +7,14 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Literal
 
 from ...model.named_tuple import NamedTuple
-from .loaders import TURBO, Loader, protect_value
+from .loaders import TURBO, DotenvLoader, escape_for_loaders
 from .modes import TEST, is_loaded_in
 
 if TYPE_CHECKING:
-    from .layout import DotenvFile, Layout
+    from .layout import DotenvFile, DotenvLayout
 
 
-class Choice(NamedTuple):
+class FormChoice(NamedTuple):
     """The form of one line.
 
     Attributes:
@@ -27,8 +27,8 @@ class Choice(NamedTuple):
 
 
 def choose_form(
-    layout: Layout, file: DotenvFile, name: str, value: str, *, is_wanted: bool = False, is_shared: bool = False
-) -> Choice:
+    layout: DotenvLayout, file: DotenvFile, name: str, value: str, *, is_wanted: bool = False, is_shared: bool = False
+) -> FormChoice:
     """A comment if the plain variable is enough, else a reference.
 
     Args:
@@ -37,59 +37,65 @@ def choose_form(
         is_shared: whether another app of the monorepo sets the same variable.
     """
     if not (loaders := layout.loaders):
-        return Choice("comment")
-    rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
+        return FormChoice("comment")
+    other_files = [each for each in layout.find_other_files(name, file) if not layout.is_hidden(each)]
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
-    is_apart = file.mode is not None or skips or is_shared  # only some programs may get it
-    obstacle = find_obstacle(loaders, value, has_plain=not (rivals or is_filtered or is_apart))
+    is_restricted = file.mode is not None or skips or is_shared  # only some programs may get it
+    obstacle = find_obstacle(loaders, value, has_plain=not (other_files or is_filtered or is_restricted))
     # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
     is_safe = "$" not in value or not any(each.reexpands for each in loaders)
-    objecting = [each for each in rivals if not (file.mode or (is_safe and file.overrides(each)))]
+    conflicting = [each for each in other_files if not (file.mode or (is_safe and file.overrides(each)))]
     # `run` leaves the plain variable unset for tests, so their files do not keep a secret in place.
-    tests = [each for each in objecting if _is_for_tests(layout, each) and not _is_for_tests(layout, file)]
+    tests = [each for each in conflicting if _is_for_tests(layout, each) and not _is_for_tests(layout, file)]
     needs = [
-        *(f"it is also set in {_show(each)}" for each in objecting if each not in tests),
+        *(f"it is also set in {_format_path(each)}" for each in conflicting if each not in tests),
         *(f"{each.title} ignores environment variables" for each in loaders if each.file_only),
         *(["Turborepo filters environment variables"] if is_filtered else []),
     ]
     if obstacle is not None and needs:
-        return Choice("value", f"{needs[0]}, and {obstacle}")
+        return FormChoice("value", f"{needs[0]}, and {obstacle}")
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
-    has_default = bool(layout.find_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
-    if obstacle is None and (needs or rivals or has_default or is_apart or (is_harmless and (is_wanted or overriding))):
-        return Choice("reference")
+    has_default = bool(layout.find_default_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
+    if obstacle is None and (
+        needs or other_files or has_default or is_restricted or (is_harmless and (is_wanted or overriding))
+    ):
+        return FormChoice("reference")
     if overriding is not None and not is_store_first(loaders):
-        return Choice(
+        return FormChoice(
             "comment",
             f"a variable set in your shell now takes precedence; previously {overriding.title} preferred the file",
         )
-    return Choice("comment", f"tests now receive it too, although they do not load {_show(file)}" if skips else "")
+    return FormChoice(
+        "comment", f"tests now receive it too, although they do not load {_format_path(file)}" if skips else ""
+    )
 
 
-def find_obstacle(loaders: Sequence[Loader], value: str, *, has_plain: bool) -> str | None:
+def find_obstacle(loaders: Sequence[DotenvLoader], value: str, *, has_plain: bool) -> str | None:
     """Why a reference cannot deliver a value, as a clause; ``None`` if it can.
 
     Args:
         has_plain: whether the program gets the plain variable as well.
     """
-    unserved = list_unserved(loaders, has_plain=has_plain and encode_value(loaders, value, preload=False) == value)
-    if (stuck := next((each for each in unserved if not each.preloadable), None)) is not None:
-        return f"{stuck.title} does not expand references"
+    unserved = list_needing_preload(
+        loaders, has_plain=has_plain and encode_value(loaders, value, preload=False) == value
+    )
+    if (unsupported := next((each for each in unserved if not each.preloadable), None)) is not None:
+        return f"{unsupported.title} does not expand references"
     if encode_value(loaders, value, preload=bool(unserved)) is None:
         return "your dotenv loader would alter the special characters in its value"
     return None
 
 
-def list_unserved(loaders: Sequence[Loader], *, has_plain: bool) -> list[Loader]:
+def list_needing_preload(loaders: Sequence[DotenvLoader], *, has_plain: bool) -> list[DotenvLoader]:
     """The loaders that would yield a reference itself, unless the preload expands it."""
     return [each for each in loaders if not each.expands and (not has_plain or each.file_only or each.overrides)]
 
 
-def encode_value(loaders: Sequence[Loader], value: str, *, preload: bool) -> str | None:
+def encode_value(loaders: Sequence[DotenvLoader], value: str, *, preload: bool) -> str | None:
     """The text of a reference's variable; ``None`` if none makes every loader yield the value."""
-    text = protect_value(value, [each for each in loaders if each.expands])
+    text = escape_for_loaders(value, [each for each in loaders if each.expands])
     if not preload:
         return text
     # The preload writes the value into the text that every loader in Node reads, in quotes; see preload.cjs.
@@ -102,19 +108,19 @@ def encode_value(loaders: Sequence[Loader], value: str, *, preload: bool) -> str
     return value if fits_double or "'" not in value or "`" not in value else None
 
 
-def find_literal_readers(loaders: Sequence[Loader]) -> list[Loader]:
+def find_literal_readers(loaders: Sequence[DotenvLoader]) -> list[DotenvLoader]:
     """The loaders that yield the text of a reference if `run` did not start them."""
     return [each for each in loaders if not each.expands or each.keeps_unset]
 
 
-def is_store_first(loaders: Sequence[Loader]) -> bool:
+def is_store_first(loaders: Sequence[DotenvLoader]) -> bool:
     """Whether stored values win over the caller's variables, as the file did with all of these loaders."""
     return bool(loaders) and all(each.overrides and not each.expands for each in loaders)
 
 
-def _is_for_tests(layout: Layout, file: DotenvFile) -> bool:
+def _is_for_tests(layout: DotenvLayout, file: DotenvFile) -> bool:
     return is_loaded_in(file.path, layout.table.directory, {TEST})
 
 
-def _show(file: DotenvFile) -> str:
+def _format_path(file: DotenvFile) -> str:
     return os.path.relpath(file.path)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .values import is_sample, list_parts
+from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
     from ..resolver import Resolver
@@ -17,14 +17,14 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     hides = "so `fw run` does not pass the stored value"
     if (off := resolver.dotenv.find_disabled(variable)) is not None:
         return f"{variable} is commented out in {off.format_place(variable)}, {hides}; remove one # to use it again"
-    file, home = resolver.dotenv.find_decider(variable), layout.find_home(variable)
+    file, home = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
     if file is None and home is not None:
-        twins = (each for each in layout.find_rivals(variable, home) if each.overrides(home))
+        twins = (each for each in layout.find_other_files(variable, home) if each.overrides(home))
         file = next((each for each in twins if not each.lines[variable].is_moved and not layout.is_hidden(each)), None)
     if file is None:
         return None
     line = file.lines[variable]
-    can_link = file is home and is_sample(layout, line) and not list_parts(line.text)
+    can_link = file is home and is_sample(layout, line) and not list_used_variables(line.text)
     fix = f"run `fw setup {variable}`" if can_link else "remove that line"
     if file is home and not can_link and any(each.file_only for each in layout.loaders):
         fix += f" and run `fw setup {variable}`"

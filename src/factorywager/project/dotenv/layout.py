@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Final
 from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
 from ...transports.files.descriptor import is_link
-from ...transports.files.reading import read_found, text_of
-from ..manifest.compiled import DEFAULT
+from ...transports.files.reading import decode_file_text, read_regular_file
+from ..manifest.compiled import DEFAULT_PROFILE
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
-from .lines import Line, index_lines, list_disabled
-from .loaders import LOADERS, Loader
+from .lines import DotenvLine, index_lines, list_disabled
+from .loaders import LOADERS, DotenvLoader
 
 if TYPE_CHECKING:
     from ..manifest.compiled import DotenvTable
@@ -26,14 +26,14 @@ _NOT_SEARCHED: Final = frozenset(
 )
 _SEARCHED_HIDDEN: Final = frozenset({".devcontainer", ".docker", ".envs", ".vscode"})
 
-LONGEST: Final = 16 << 20  # bytes of a file, as for `import`
+MAX_DOTENV_BYTES: Final = 16 << 20  # bytes of a file, as for `import`
 # Every run lists the folders next to the manifest.  These limits keep a folder of data from slowing it down.
-_MOST_FOLDERS: Final = 200
-_MOST_ENTRIES: Final = 2000
-_MOST_SOURCES: Final = 300  # files in which defaults are looked for
-_LONGEST_SOURCE: Final = 256 << 10  # bytes
+_MAX_FOLDERS: Final = 200
+_MAX_ENTRIES: Final = 2000
+_MAX_SOURCE_FILES: Final = 300  # files in which defaults are looked for
+_MAX_SOURCE_BYTES: Final = 256 << 10  # bytes
 # How the names of the files begin that configure test runners.  Every run looks for defaults in these.
-_CONFIGURATION: Final = (
+_TEST_CONFIG_PREFIXES: Final = (
     "conftest.", "pytest.", "pyproject.", "tox.", "setup", "phpunit.", "bootstrap.", "package.json", "composer.json",
     "jest.", "vitest.", "playwright.", "Makefile", "spec_helper.", "test_helper.", "rails_helper.", "main_test.",
 )  # fmt: skip
@@ -52,7 +52,7 @@ def is_within(path: str, folder: str) -> bool:
 def read_source(path: str) -> str:
     """The start of a file of code or configuration; empty if it cannot be read."""
     try:
-        return text_of(read_found(path, _LONGEST_SOURCE))
+        return decode_file_text(read_regular_file(path, _MAX_SOURCE_BYTES))
     except (OSError, ValueError):
         return ""
 
@@ -68,7 +68,7 @@ class DotenvFile(NamedTuple):
     path: str
     real: str
     mode: str | None
-    lines: Mapping[str, Line]
+    lines: Mapping[str, DotenvLine]
     text: str = ""
 
     def __repr__(self) -> str:
@@ -94,7 +94,7 @@ class DotenvFile(NamedTuple):
         return self.path == other.path + LOCAL_SUFFIX
 
 
-class Layout:
+class DotenvLayout:
     """The dotenv files around one ``[dotenv]`` table.  Each is read once, when it is first needed.
 
     Args:
@@ -108,7 +108,7 @@ class Layout:
     ) -> None:
         self.table = table
         self.top = top
-        self.loaders: Sequence[Loader] = [LOADERS[name] for name in table.loaders if name in LOADERS]
+        self.loaders: Sequence[DotenvLoader] = [LOADERS[name] for name in table.loaders if name in LOADERS]
         self._folders = [folder for folder in folders if is_within(folder, table.directory)]
         self._contents = contents or {}
         self.ignored: str | None = None  # the real path of a file that this process serves itself
@@ -146,7 +146,7 @@ class Layout:
     @cached_property
     def is_adopted(self) -> bool:
         """Whether this checkout was imported or set up, unlike that of a CI job."""
-        from ..folders import service_of
+        from ..folders import find_folder_service
         from .header import HEADER
 
         is_marked = any(
@@ -154,7 +154,7 @@ class Layout:
             for file in self.imported
             if not self._is_fresh_copy(file)
         )
-        return is_marked or service_of(self.table.directory, above=False) is not None
+        return is_marked or find_folder_service(self.table.directory, above=False) is not None
 
     @cached_property
     def has_own_file(self) -> bool:
@@ -179,14 +179,14 @@ class Layout:
         for name in ("imported", "files", "_homes", "_files_by_name"):
             vars(self).pop(name, None)
 
-    def select_modes(self, profiles: Sequence[str]) -> Layout:
+    def select_modes(self, profiles: Sequence[str]) -> DotenvLayout:
         """Return the layout in which the mode files of these profiles always count, and override the others."""
-        if not (modes := [each for each in reversed(profiles) if each != DEFAULT]):
+        if not (modes := [each for each in reversed(profiles) if each != DEFAULT_PROFILE]):
             return self
         folders = {os.path.dirname(self.locate(file)) for file in self.table.files}
         own = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
         own.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
-        layout = Layout(self.table, self.top)
+        layout = DotenvLayout(self.table, self.top)
         layout.files, layout._nearby, layout._sources = self.files, self._nearby, self._sources
         layout.imported = [*(file._replace(mode=None) for file in own), *self.imported]
         return layout
@@ -195,25 +195,25 @@ class Layout:
         """The absolute path of one that the table lists."""
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
-    def find_home(self, name: str) -> DotenvFile | None:
+    def find_primary_file(self, name: str) -> DotenvFile | None:
         """Return the highest-precedence imported file that sets a variable in every mode.
 
         A file with the line of a moved secret is preferred.
 
         A value that the user has put in a secret's place in the file of a selected profile comes before that.
         """
-        return self._homes.get(name)
+        return self._primary_files.get(name)
 
-    def find_line(self, name: str) -> Line | None:
+    def find_line(self, name: str) -> DotenvLine | None:
         """The variable's line in that file."""
-        home = self.find_home(name)
+        home = self.find_primary_file(name)
         return None if home is None else home.lines[name]
 
-    def find_rivals(self, name: str, home: DotenvFile | None) -> list[DotenvFile]:
+    def find_other_files(self, name: str, home: DotenvFile | None) -> list[DotenvFile]:
         """The other files from which a loader may take this variable; an environment variable would override them."""
         return [file for file in self._files_by_name.get(name, ()) if home is None or file.real != home.real]
 
-    def find_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
+    def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
         """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
 
         Args:
@@ -225,10 +225,12 @@ class Layout:
                 self._sources[path] = read_source(path)
         if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
             return []
-        from .setters import has_default, may_set
+        from .setters import has_default, may_set_defaults
 
         directory = self.table.directory
-        return [path for path in paths if may_set(path) and has_default(path, directory, self._sources[path], name)]
+        return [
+            path for path in paths if may_set_defaults(path) and has_default(path, directory, self._sources[path], name)
+        ]
 
     def is_hidden(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""
@@ -245,15 +247,15 @@ class Layout:
             return None
         raw = self._contents.get(real)
         try:
-            raw = read_found(real, LONGEST + 1) if raw is None else raw
+            raw = read_regular_file(real, MAX_DOTENV_BYTES + 1) if raw is None else raw
         except OSError:
             return None
-        if len(raw) > LONGEST:
+        if len(raw) > MAX_DOTENV_BYTES:
             raise TooLongError(
-                f"{os.path.relpath(path)} is too large: the limit for a .env file is {LONGEST:,} bytes",
+                f"{os.path.relpath(path)} is too large: the limit for a .env file is {MAX_DOTENV_BYTES:,} bytes",
                 hint="move large values to files of their own, or rename the file if it is not a dotenv file",
             )
-        text = text_of(raw)
+        text = decode_file_text(raw)
         if "\nsops_mac=ENC[" in text:  # no loader can read it
             text = ""
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text), text)
@@ -267,23 +269,23 @@ class Layout:
     @cached_property
     def _configuration(self) -> list[str]:
         listed = [path for path in map(self.locate, self.table.others) if not is_dotenv_name(os.path.basename(path))]
-        nearby = [path for path in self._nearby if os.path.basename(path).startswith(_CONFIGURATION)]
-        return [path for path in [*listed, *nearby[:_MOST_SOURCES]] if is_within(path, self.top)]
+        nearby = [path for path in self._nearby if os.path.basename(path).startswith(_TEST_CONFIG_PREFIXES)]
+        return [path for path in [*listed, *nearby[:_MAX_SOURCE_FILES]] if is_within(path, self.top)]
 
     @cached_property
     def _tests(self) -> list[str]:
         from .modes import is_test_path
-        from .setters import may_set
+        from .setters import may_set_defaults
 
-        paths = (path for path in self._nearby if may_set(path) and is_within(path, self.table.directory))
-        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), _MOST_SOURCES))
+        paths = (path for path in self._nearby if may_set_defaults(path) and is_within(path, self.table.directory))
+        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), _MAX_SOURCE_FILES))
 
     @cached_property
     def _nearby(self) -> Sequence[str]:
         return list(dict.fromkeys(self._search()))
 
     @cached_property
-    def _homes(self) -> Mapping[str, DotenvFile]:
+    def _primary_files(self) -> Mapping[str, DotenvFile]:
         files = [file for file in reversed(self.imported) if file.mode is None]
         moved = {name: file for file in files for name, line in file.lines.items() if line.form != "value"}
         chosen = [file for profile in self.profiles for file in reversed(self.imported) if file.mode == profile]
@@ -313,7 +315,7 @@ class Layout:
         while directory != self.top and is_within(directory, self.top):
             directory = os.path.dirname(directory)
             above.append(directory)
-        for folder in dict.fromkeys([*below[:_MOST_FOLDERS], *self._folders, *above]):
+        for folder in dict.fromkeys([*below[:_MAX_FOLDERS], *self._folders, *above]):
             if folder != self.table.directory:
                 yield from _list_folder(folder)[0]
         yield from map(self.locate, self.table.others)
@@ -323,11 +325,11 @@ def _list_folder(folder: str) -> tuple[list[str], list[str]]:
     """The dotenv files, configuration and tests in a folder, and the folders in it that may have more."""
     files, folders, is_tests = [], [], _may_matter(os.path.basename(folder).lower())
     with suppress(OSError), os.scandir(folder) as entries:
-        for entry in islice(entries, _MOST_ENTRIES):
+        for entry in islice(entries, _MAX_ENTRIES):
             if entry.is_dir(follow_symlinks=False):
                 if is_searched(entry.name) and not is_link(entry):
                     folders.append(entry.path)
-            elif is_tests or entry.name.startswith(_CONFIGURATION) or _may_matter(entry.name.lower()):
+            elif is_tests or entry.name.startswith(_TEST_CONFIG_PREFIXES) or _may_matter(entry.name.lower()):
                 files.append(entry.path)
     return sorted(files), sorted(folders)
 

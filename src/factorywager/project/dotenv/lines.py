@@ -30,7 +30,7 @@ _LINE: Final = re.compile(
 _HEX: Final = frozenset("0123456789ABCDEF")
 
 
-class Line(NamedTuple):
+class DotenvLine(NamedTuple):
     """The line of one variable.
 
     Attributes:
@@ -69,15 +69,15 @@ class Line(NamedTuple):
         return self.form == "comment" and self.text.endswith(_SHADOWED_ENTRY)
 
 
-def index_lines(text: str) -> dict[str, Line]:
+def index_lines(text: str) -> dict[str, DotenvLine]:
     """The line that counts for each variable: its last assignment, or else the comment that `import` left."""
-    lines: dict[str, Line] = {}
+    lines: dict[str, DotenvLine] = {}
     for found in _LINE.finditer(text):
         name, value = found["name"], found["value"]
         begin, exported = found.start("line"), found["export"] is not None
         if found["hash"] is not None:
             if name not in lines or lines[name].form == "comment":
-                lines[name] = Line(name, "comment", value, found.span("line"), exported)
+                lines[name] = DotenvLine(name, "comment", value, found.span("line"), exported)
             continue
         if value[:1] not in ("'", '"', "`"):
             is_comment = value[:1] == "#" and text[found.start("value") - 1] != "="
@@ -86,7 +86,7 @@ def index_lines(text: str) -> dict[str, Line]:
         variable = _parse_reference(name, value)
         is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in "\r\n"
         is_bare = is_bare and name not in lines and "\n" not in value
-        lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
+        lines[name] = DotenvLine(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
     return lines
 
 

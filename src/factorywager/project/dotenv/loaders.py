@@ -12,7 +12,7 @@ from typing import Final
 from ...model.named_tuple import NamedTuple
 
 
-class Loader(NamedTuple):
+class DotenvLoader(NamedTuple):
     """One loader.
 
     Attributes:
@@ -47,48 +47,50 @@ RUNNERS: Final = (TURBO, TOX)
 
 UNKNOWN: Final = "unknown"
 
-LOADERS: Final[Mapping[str, Loader]] = {
+LOADERS: Final[Mapping[str, DotenvLoader]] = {
     each.name: each
     for each in (
         # Node and Bun
-        Loader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True),
-        Loader("dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True),
-        Loader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, file_only=True),
-        Loader("dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True),
-        Loader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
-        Loader("node", "node --env-file", "node", expands=False, preloadable=True),
-        Loader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, file_only=True),
-        Loader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
-        Loader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
-        Loader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
-        Loader("next", "Next.js", "expand", skips_local=True, reexpands=True),
-        Loader("vite", "Vite", "expand", reexpands=True),
-        Loader("bun", "Bun", "bun", skips_local=True),
+        DotenvLoader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True),
+        DotenvLoader(
+            "dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True
+        ),
+        DotenvLoader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, file_only=True),
+        DotenvLoader("dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True),
+        DotenvLoader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
+        DotenvLoader("node", "node --env-file", "node", expands=False, preloadable=True),
+        DotenvLoader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, file_only=True),
+        DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
+        DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
+        DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
+        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True),
+        DotenvLoader("vite", "Vite", "expand", reexpands=True),
+        DotenvLoader("bun", "Bun", "bun", skips_local=True),
         # Python
-        Loader("python-dotenv", "python-dotenv", "python"),
-        Loader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
-        Loader("dotenv-values", "dotenv_values", "python", file_only=True),
-        Loader("pydantic-settings", "pydantic-settings", "python"),
-        Loader("django-environ", "django-environ", "django-environ", expands=False),
-        Loader("python-decouple", "python-decouple", "decouple", expands=False),
-        Loader("starlette", "Starlette's Config", "decouple", expands=False),
-        Loader("uv", "uv --env-file", "dotenvy"),
+        DotenvLoader("python-dotenv", "python-dotenv", "python"),
+        DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
+        DotenvLoader("dotenv-values", "dotenv_values", "python", file_only=True),
+        DotenvLoader("pydantic-settings", "pydantic-settings", "python"),
+        DotenvLoader("django-environ", "django-environ", "django-environ", expands=False),
+        DotenvLoader("python-decouple", "python-decouple", "decouple", expands=False),
+        DotenvLoader("starlette", "Starlette's Config", "decouple", expands=False),
+        DotenvLoader("uv", "uv --env-file", "dotenvy"),
         # PHP, Ruby, Go, Rust
-        Loader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
-        Loader("symfony", "Symfony", "symfony", skips_local=True),
-        Loader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
-        Loader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
-        Loader("viper", "Viper", "gotenv", file_only=True),
-        Loader("viper-env", "Viper with AutomaticEnv", "gotenv"),
-        Loader("godotenv", "godotenv", "godotenv", expands=False),
-        Loader("dotenvy", "dotenvy", "dotenvy"),
+        DotenvLoader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
+        DotenvLoader("symfony", "Symfony", "symfony", skips_local=True),
+        DotenvLoader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
+        DotenvLoader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
+        DotenvLoader("viper", "Viper", "gotenv", file_only=True),
+        DotenvLoader("viper-env", "Viper with AutomaticEnv", "gotenv"),
+        DotenvLoader("godotenv", "godotenv", "godotenv", expands=False),
+        DotenvLoader("dotenvy", "dotenvy", "dotenvy"),
         # Containers and shells
-        Loader("compose", "Docker Compose", "compose"),
-        Loader("compose-env-file", "Compose's env_file", "compose", file_only=True),
-        Loader("docker-env-file", "docker --env-file", "docker", expands=False, file_only=True),
-        Loader("shell", "a shell that sources it", "shell", overrides=True),
-        Loader("make", "make", "make", overrides=True, reexpands=True),
-        Loader(UNKNOWN, "an unknown loader", "python", expands=False),
+        DotenvLoader("compose", "Docker Compose", "compose"),
+        DotenvLoader("compose-env-file", "Compose's env_file", "compose", file_only=True),
+        DotenvLoader("docker-env-file", "docker --env-file", "docker", expands=False, file_only=True),
+        DotenvLoader("shell", "a shell that sources it", "shell", overrides=True),
+        DotenvLoader("make", "make", "make", overrides=True, reexpands=True),
+        DotenvLoader(UNKNOWN, "an unknown loader", "python", expands=False),
     )
 }
 
@@ -106,16 +108,16 @@ _ALTERED: Final[Mapping[str, tuple[str, ...]]] = {
 }
 
 
-def protect_value(value: str, loaders: Iterable[Loader]) -> str | None:
+def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | None:
     """The text that a reference's variable must hold so that each of these loaders yields the value.
 
     Returns ``None`` if no text does that.
     """
-    texts = {_protect_for_loader(value, each) for each in loaders} or {value}
+    texts = {_escape_for_loader(value, each) for each in loaders} or {value}
     return texts.pop() if len(texts) == 1 else None
 
 
-def _protect_for_loader(value: str, loader: Loader) -> str | None:
+def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:
     if any(text in value for text in _ALTERED.get(loader.syntax, ())):
         return None
     if loader.syntax == "gotenv" and "=" in value and ("\n" in value or "\r" in value):

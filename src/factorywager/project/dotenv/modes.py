@@ -11,34 +11,34 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from ...transports.files.reading import read_found
+from ...transports.files.reading import read_regular_file
 
 TEST: Final = "test"
 
 MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
 _TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
-_TESTING: Final = (
+_TEST_PATTERN: Final = (
     r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
 )
-_NO_SIGN: Final = (
+_NOT_A_TEST: Final = (
     r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"  # a folder such as /tmp/test, and the shell's own `test`
 )
-_NAMED: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
+_MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
 _NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
 _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
-_LONGEST: Final = 1 << 20  # bytes of a package.json
+_MAX_BYTES: Final = 1 << 20  # bytes of a package.json
 
 
 def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
     named = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
-    text = " ".join(re.sub(_NO_SIGN, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
+    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
-        named += re.findall(_NAMED, text)
-    if re.search(_TESTING, text) or shown[:2] == ["npm", "t"]:
+        named += re.findall(_MODE_PATTERN, text)
+    if re.search(_TEST_PATTERN, text) or shown[:2] == ["npm", "t"]:
         named.append(TEST)
     return normalize_modes(named)
 
@@ -59,10 +59,10 @@ def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
 def is_test_path(path: str, directory: str) -> bool:
     """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
     words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", os.path.relpath(path, directory)).lower())
-    return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TESTING, word) for word in words)
+    return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TEST_PATTERN, word) for word in words)
 
 
-def is_replaced(path: str, words: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
+def is_replaced_by_laravel(path: str, words: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
     """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too.
 
     That counts only for a command that runs PHP alone: Vite, in the same project, loads both.
@@ -82,7 +82,7 @@ def _find_scripts(words: Sequence[str], directory: str) -> list[str]:
     from ...model.json_reading import read
 
     try:
-        scripts = dict(read(read_found(os.path.join(directory, "package.json"), _LONGEST).decode())["scripts"])
+        scripts = dict(read(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES).decode())["scripts"])
     except (OSError, ValueError, KeyError, TypeError, RecursionError):
         return []  # the package manager reports it
     found, waiting = [], list(words[1:])

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from .loaders import Loader
+    from .loaders import DotenvLoader
 
 PRELOAD: Final = os.path.join(os.path.dirname(os.path.abspath(__file__)), "preload.cjs").replace(os.sep, "/")
 FOREMAN_PRELOAD: Final = f"{os.path.dirname(PRELOAD)}/preload_foreman.rb"
 
 
-def add_preloads(loaders: Iterable[Loader], environment: Mapping[str, str]) -> dict[str, str]:
+def add_preloads(loaders: Iterable[DotenvLoader], environment: Mapping[str, str]) -> dict[str, str]:
     """The variables that make those of these loaders that have a preload expand references."""
     names = {each.name for each in loaders if each.preloadable}
     variables = {"NODE_OPTIONS": add_preload(environment)} if names - {"foreman"} else {}

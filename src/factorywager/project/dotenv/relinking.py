@@ -15,21 +15,21 @@ from ...flow import Deadline
 from ...model.home import state_directory
 from ...transports.files.lock import acquire
 from ...transports.files.private import make_directory
-from ...transports.files.reading import read_found
-from ...transports.git import committed_at
+from ...transports.files.reading import read_regular_file
+from ...transports.git import read_committed_file
 from ..manifest_file import ManifestChange
-from .layout import LONGEST, is_within
+from .layout import MAX_DOTENV_BYTES, is_within
 from .lines import index_lines, make_reference
 from .loaders import TURBO
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from .layout import DotenvFile, Layout
+    from .layout import DotenvFile, DotenvLayout
 
 _TIMEOUT: Final = 10  # seconds
 
 
-def relink_comments(layout: Layout, file: DotenvFile, names: Collection[str]) -> Flow[bool]:
+def relink_comments(layout: DotenvLayout, file: DotenvFile, names: Collection[str]) -> Flow[bool]:
     """Rewrite these variables' comments, and return whether this call did.
 
     A file stays as it is if git tracks it, if it lies outside of the repository, or if it cannot be written.
@@ -38,13 +38,13 @@ def relink_comments(layout: Layout, file: DotenvFile, names: Collection[str]) ->
     with suppress(FactoryWagerError, OSError, UnicodeError):
         if state is None or not is_within(file.real, layout.top) or not os.access(file.real, os.W_OK):
             return False
-        if (yield from committed_at(file.real, deadline)) is not None:
+        if (yield from read_committed_file(file.real, deadline)) is not None:
             return False
         make_directory(state)
         # Commands that start together must end up with the same reference.
         lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy="busy", hint="try again")
         with closing(lock):
-            before = read_found(file.real, LONGEST)
+            before = read_regular_file(file.real, MAX_DOTENV_BYTES)
             after = _replace_comments(before.decode(), names, turbo=TURBO in layout.table.loaders).encode()
             ManifestChange(file.real, before, after).write()
             return after != before

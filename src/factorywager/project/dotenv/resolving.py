@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING
 
 from ...model import Secret
 from ...model.reference import is_reference
-from ...transports.repositories import top_of
-from ..location import here
+from ...transports.repositories import find_worktree_root
+from ..location import get_current_directory
 from ..manifest.compiled import Declaration
-from ..outcome import ValueOutcome, ValueStatus, wipe
+from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .forms import is_store_first
-from .layout import DotenvFile, Layout
-from .values import Expander, collect_parts, is_deciding, list_parts, read_caller
+from .layout import DotenvFile, DotenvLayout
+from .values import Expander, collect_dependencies, list_used_variables, overrides_stored_value, read_caller_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..project import Project
-    from .lines import Line
+    from .lines import DotenvLine
 
 _CALLER = "the environment"
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
@@ -42,8 +42,10 @@ class DotenvSources:
         self._declarations = manifest.declarations
         self._environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
         self._profiles = manifest.profiles
-        top = top_of(project.root) or project.root
-        self.layouts = [Layout(table, top, [here(), *manifest.members]) for table in manifest.dotenvs]
+        top = find_worktree_root(project.root) or project.root
+        self.layouts = [
+            DotenvLayout(table, top, [get_current_directory(), *manifest.members]) for table in manifest.dotenvs
+        ]
         for layout in self.layouts:
             layout.profiles = self._profiles
         self.watched: list[str] = []
@@ -56,13 +58,13 @@ class DotenvSources:
         }
 
     @cached_property
-    def settings(self) -> Mapping[str, Layout]:
+    def settings(self) -> Mapping[str, DotenvLayout]:
         """The layout that has each setting, with the mode files of the selected profiles over the base files."""
         from .settings import find_settings
 
         return find_settings((layout.select_modes(self._profiles) for layout in self.layouts), self._declarations)
 
-    def read_caller(self, name: str) -> str | None:
+    def read_caller_value(self, name: str) -> str | None:
         """The caller's value, if it wins over the stored one."""
         layout = self.by_name.get(name)
         if layout is None or name not in self._environment:
@@ -70,9 +72,9 @@ class DotenvSources:
         line = layout.find_line(name)
         if is_store_first(layout.loaders) and line is not None and line.form == "comment":
             return None
-        return read_caller(layout, name, self._environment)
+        return read_caller_value(layout, name, self._environment)
 
-    def select_callers(self, environment: Mapping[str, str], *, callers_first: bool) -> Mapping[str, str]:
+    def select_caller_variables(self, environment: Mapping[str, str], *, callers_first: bool) -> Mapping[str, str]:
         """The caller's variables that count; a shell may still have values that an earlier `export` gave it."""
         if callers_first:
             return environment
@@ -81,7 +83,7 @@ class DotenvSources:
     def is_from_file(self, outcome: ValueOutcome) -> bool:
         """Whether a value is the one on the variable's line."""
         layout = self.by_name.get(outcome.name)
-        home = None if layout is None else layout.find_home(outcome.name)
+        home = None if layout is None else layout.find_primary_file(outcome.name)
         return home is not None and outcome.source == home.path
 
     def is_stored(self, outcome: ValueOutcome) -> bool:
@@ -89,11 +91,11 @@ class DotenvSources:
         is_callers = outcome.source in (_CALLER, f"env (${outcome.name})")
         return outcome.value is not None and not is_callers and not self.is_from_file(outcome)
 
-    def find_decider(self, name: str) -> DotenvFile | None:
+    def find_overriding_file(self, name: str) -> DotenvFile | None:
         """The file whose line a program gets in place of the stored value, even if that line is empty."""
         layout = self.by_name.get(name)
-        home = None if layout is None else layout.find_home(name)
-        if layout is None or home is None or not is_deciding(layout, home.lines[name]):
+        home = None if layout is None else layout.find_primary_file(name)
+        if layout is None or home is None or not overrides_stored_value(layout, home.lines[name]):
             return None
         is_moved = any(name in file.lines and file.lines[name].is_moved for file in self._list_active(layout))
         return None if is_moved and home.mode is None else home  # the user chose the profile of that file
@@ -102,28 +104,28 @@ class DotenvSources:
         """The file in which the user has switched a secret off, by commenting its line out."""
         files = self._list_active(self.by_name[name]) if name in self.by_name else []
         lacking = [file for file in files if name not in file.lines and name in file.text]
-        off = next((file for file in lacking if name in file.disabled), None)
-        if off is None or off.mode is not None:
-            return off
-        return None if any(name in file.lines and not file.lines[name].is_shadowed for file in files) else off
+        disabled_in = next((file for file in lacking if name in file.disabled), None)
+        if disabled_in is None or disabled_in.mode is not None:
+            return disabled_in
+        return None if any(name in file.lines and not file.lines[name].is_shadowed for file in files) else disabled_in
 
-    def list_undeclared(self, layout: Layout) -> list[Line]:
+    def list_undeclared(self, layout: DotenvLayout) -> list[DotenvLine]:
         """The lines that stand for a stored value whose variable the manifest does not declare."""
         return [
             line
             for file in layout.imported
             for name, line in file.lines.items()
             if name not in self._declarations and line.is_moved and not line.is_shadowed
-            if layout.find_home(name) is file
+            if layout.find_primary_file(name) is file
         ]
 
     def explain_absence(self, name: str) -> str | None:
         """Why a program can do without a variable that has no value, as a clause; ``None`` if it is required."""
         if (layout := self.by_name.get(name)) is None:
             return None
-        if (off := self.find_disabled(name)) is not None:
-            return f"it is commented out in {off.format_place(name)}"
-        decider = self.find_decider(name)
+        if (disabled_in := self.find_disabled(name)) is not None:
+            return f"it is commented out in {disabled_in.format_place(name)}"
+        decider = self.find_overriding_file(name)
         files = [decider] if decider else [file for file in self._list_active(layout) if name in file.lines]
         if any(file.lines[name].is_moved or file.lines[name].text.strip("'\"") for file in files):
             return None
@@ -131,28 +133,30 @@ class DotenvSources:
             return None
         return f"it is empty in {files[0].format_place(name)}" if files else "your dotenv file does not use it"
 
-    def take_lines(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
+    def resolve_from_files(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
         """The outcomes of the variables that a file decides on, so that no source is asked; `complete` reads them."""
         decided = [
-            each for each in declarations if self.find_decider(each.variable) or self.find_disabled(each.variable)
+            each
+            for each in declarations
+            if self.find_overriding_file(each.variable) or self.find_disabled(each.variable)
         ]
         unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
-        return unset | self.take_callers(decided)
+        return unset | self.resolve_from_caller(decided)
 
-    def excuse_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
+    def relax_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
         """Make the missing variables optional that a program can do without."""
         for name, each in outcomes.items():
             if each.status is ValueStatus.MISSING_REQUIRED and (why := self.explain_absence(name)) is not None:
                 outcomes[name] = each._replace(status=ValueStatus.MISSING_OPTIONAL, problem=why)
 
-    def find_fallback(self, name: str, is_loaded: Callable[[Layout, DotenvFile], bool]) -> DotenvFile | None:
+    def find_fallback(self, name: str, is_loaded: Callable[[DotenvLayout, DotenvFile], bool]) -> DotenvFile | None:
         """The file in which a loader finds a variable that has no stored value."""
         if (layout := self.by_name.get(name)) is None:
             return None
-        home = layout.find_home(name)
+        home = layout.find_primary_file(name)
         if home is not None and not home.lines[name].is_moved and home.lines[name].text.strip("'\""):
             return home
-        return next((file for file in layout.find_rivals(name, home) if is_loaded(layout, file)), None)
+        return next((file for file in layout.find_other_files(name, home) if is_loaded(layout, file)), None)
 
     def prefer_file(self, outcome: ValueOutcome) -> ValueOutcome:
         """The outcome with a dotenv file as its source, if `run` leaves the variable to that file."""
@@ -163,12 +167,12 @@ class DotenvSources:
         value = Secret(os.fsencode(file.lines[name].text))
         return ValueOutcome(outcome.declaration, ValueStatus.RESOLVED, value, file.path, outcome.tried)
 
-    def take_callers(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
+    def resolve_from_caller(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
         """The outcomes of those variables that the caller has set."""
         return {
             each.variable: ValueOutcome(each, ValueStatus.RESOLVED, Secret(os.fsencode(text)), _CALLER)
             for each in declarations
-            if (text := self.read_caller(each.variable)) is not None
+            if (text := self.read_caller_value(each.variable)) is not None
         }
 
     def is_stale(self, name: str) -> bool:
@@ -176,14 +180,16 @@ class DotenvSources:
         layout = self.by_name.get(name)
         if layout is None or name not in self._environment or is_reference(self._environment[name]):
             return False
-        return read_caller(layout, name, self._environment) is None
+        return read_caller_value(layout, name, self._environment) is None
 
     def skip_stale(self, declaration: Declaration) -> Declaration:
         """The same declaration, without the source ``env`` if the caller's variable is stale."""
         name = declaration.variable
         if not self.is_stale(name):
             return declaration
-        return Declaration(name, {**declaration.said, "chain": [at for at in declaration.said["chain"] if at != "env"]})
+        return Declaration(
+            name, {**declaration.table, "chain": [at for at in declaration.table["chain"] if at != "env"]}
+        )
 
     def complete(
         self,
@@ -197,31 +203,31 @@ class DotenvSources:
         Args:
             search: finds the stored values of further declarations, which these are built from.
         """
-        open_ = [name for name, each in outcomes.items() if self._is_open(name, each)]
-        if not open_:
+        incomplete = [name for name, each in outcomes.items() if self._needs_completion(name, each)]
+        if not incomplete:
             return
         known = dict(outcomes)
         further: dict[str, ValueOutcome] = {}
         try:
-            waiting = open_
+            waiting = incomplete
             while waiting := [name for name in self._list_parts(waiting, known) if name not in known]:
                 further |= yield from search(waiting)
                 known |= further
-            environment = self.select_callers(self._environment, callers_first=callers_first)
+            environment = self.select_caller_variables(self._environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
-            made = {
+            completed = {
                 name: self._find_locked(name, known) or self._complete(known[name], expanders[self.by_name[name]])
-                for name in open_
+                for name in incomplete
             }
-            wipe({name: outcomes[name] for name in made})
-            outcomes.update(made)
+            wipe_outcomes({name: outcomes[name] for name in completed})
+            outcomes.update(completed)
         finally:
-            wipe(further)
+            wipe_outcomes(further)
 
-    def _list_active(self, layout: Layout) -> list[DotenvFile]:
+    def _list_active(self, layout: DotenvLayout) -> list[DotenvFile]:
         return [file for file in layout.imported if file.mode is None or file.mode in self._profiles]
 
-    def _is_open(self, name: str, outcome: ValueOutcome) -> bool:
+    def _needs_completion(self, name: str, outcome: ValueOutcome) -> bool:
         if name not in self.by_name:
             return False
         if outcome.status not in _MISSING:
@@ -231,12 +237,12 @@ class DotenvSources:
 
     def _list_parts(self, names: Iterable[str], known: Mapping[str, ValueOutcome]) -> list[str]:
         """The stored variables from which these are built."""
-        mentioned: dict[Layout, list[str]] = {}
+        mentioned: dict[DotenvLayout, list[str]] = {}
         for name in names:
             value = known[name].value
-            parts = list_parts(value.reveal()) if value is not None and _is_template(known[name]) else []
+            parts = list_used_variables(value.reveal()) if value is not None and _is_template(known[name]) else []
             mentioned.setdefault(self.by_name[name], []).extend([name, *parts])
-        found = {name for layout, each in mentioned.items() for name in collect_parts(layout, each)}
+        found = {name for layout, each in mentioned.items() for name in collect_dependencies(layout, each)}
         return [name for name in self.by_name if name in found and self._declarations[name].compose is None]
 
     def _find_locked(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
@@ -253,7 +259,7 @@ class DotenvSources:
         return None
 
     def _make_expander(
-        self, layout: Layout, environment: Mapping[str, str], known: Mapping[str, ValueOutcome]
+        self, layout: DotenvLayout, environment: Mapping[str, str], known: Mapping[str, ValueOutcome]
     ) -> Expander:
         def read_stored(name: str) -> str | None:
             value = known[name].value if name in known else None
@@ -268,15 +274,15 @@ class DotenvSources:
         name = outcome.name
         if outcome.value is not None:
             template = outcome.value.reveal()
-            self.parts[name] = list_parts(template)
+            self.parts[name] = list_used_variables(template)
             text = expander.expand(name, template)
             if text is None:
                 problem = "it depends on a variable that is not set in the environment or the dotenv file"
                 return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
             return outcome._replace(value=Secret(os.fsencode(text)))
-        home, text = self.by_name[name].find_home(name), expander.read(name)
+        home, text = self.by_name[name].find_primary_file(name), expander.read(name)
         written = "" if home is None else home.lines[name].text
-        if text is None and written and (written[0] == "'" or not list_parts(written)):
+        if text is None and written and (written[0] == "'" or not list_used_variables(written)):
             from .settings import expand_settings
 
             text = expand_settings({name: self.by_name[name]}, {}, {}).get(name)
@@ -286,4 +292,4 @@ class DotenvSources:
 
 
 def _is_template(outcome: ValueOutcome) -> bool:
-    return bool(outcome.declaration.said.get("expand")) and outcome.value is not None and outcome.source != _CALLER
+    return bool(outcome.declaration.table.get("expand")) and outcome.value is not None and outcome.source != _CALLER

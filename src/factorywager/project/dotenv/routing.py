@@ -11,16 +11,16 @@ from ...errors import ConflictError
 from .file_names import LOCAL_SUFFIX, parse_mode
 from .forms import choose_form, find_obstacle, is_store_first
 from .loaders import UNKNOWN
-from .values import collect_parts, is_sample, is_unresolved, list_parts, unquote_template
+from .values import collect_dependencies, is_sample, list_used_variables, needs_op, unquote_template
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from .layout import DotenvFile, Layout
-    from .lines import Line
+    from .layout import DotenvFile, DotenvLayout
+    from .lines import DotenvLine
 
 
-class Routing:
+class VariableRouter:
     """Decides, for one command, which variables are set directly in its environment.
 
     Args:
@@ -50,18 +50,18 @@ class Routing:
     @cached_property
     def modes(self) -> set[str]:
         """The modes that the command evidently runs in."""
-        from ..location import here
+        from ..location import get_current_directory
         from .modes import find_modes, normalize_modes
 
-        return find_modes(self._words, self._environment, here()) | normalize_modes(self._profiles)
+        return find_modes(self._words, self._environment, get_current_directory()) | normalize_modes(self._profiles)
 
-    def is_loaded(self, layout: Layout, file: DotenvFile) -> bool:
+    def is_loaded(self, layout: DotenvLayout, file: DotenvFile) -> bool:
         """Whether a file belongs to one of those modes."""
         from .modes import is_loaded_in
 
         return is_loaded_in(file.path, layout.table.directory, self.modes)
 
-    def allows_plain(self, layout: Layout, name: str, value: str, *, is_stored: bool) -> bool:
+    def allows_plain(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
         """Whether to set the variable itself; the caller has not.
 
         Args:
@@ -70,14 +70,14 @@ class Routing:
         Raises:
             ConflictError: a loader would alter the stored value that replaces a sample.
         """
-        home = layout.find_home(name)
+        home = layout.find_primary_file(name)
         if home is None:
             return self._allows_override(layout, name, None)
         line = home.lines[name]
         if self._is_replaced(layout, home) or (line.form == "reference" and line.is_shadowed):
             return False
         if line.form == "reference" and find_obstacle(layout.loaders, value, has_plain=False) is None:
-            is_contested = self._list_rivals(layout, name, home) or self._list_setters(layout, name)
+            is_contested = self._list_other_files(layout, name, home) or self._list_setters(layout, name)
             return not (is_contested or self._is_skipped(layout, home))
         if line.is_address:
             self._advise(
@@ -88,7 +88,8 @@ class Routing:
             return self._allows_copy(layout, home, line, value)
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
-                f"{_show(home)} has a placeholder value for {name}, so your dotenv loader would expand the $ in the "
+                f"{_format_path(home)} has a placeholder value for {name}, so your dotenv loader would expand "
+                "the $ in the "
                 f"stored value",
                 hint="run `fw setup` to update the file",
             )
@@ -99,24 +100,24 @@ class Routing:
             )
         return self._allows_override(layout, name, home)
 
-    def needs_reference(self, layout: Layout, name: str, value: str) -> bool:
+    def needs_reference(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Whether a variable's comment should be a reference, because another dotenv file has come to set it too."""
-        home = layout.find_home(name)
+        home = layout.find_primary_file(name)
         if home is None or home.lines[name].form != "comment" or home.lines[name].is_shadowed or not layout.loaders:
             return False
         rivals = [
-            file for file in layout.find_rivals(name, home) if not (layout.is_hidden(file) or home.overrides(file))
+            file for file in layout.find_other_files(name, home) if not (layout.is_hidden(file) or home.overrides(file))
         ]
         return bool(rivals) and find_obstacle(layout.loaders, value, has_plain=False) is None
 
-    def allows_setting(self, layout: Layout, name: str) -> bool:
+    def allows_setting(self, layout: DotenvLayout, name: str) -> bool:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
-        home = layout.find_home(name)
+        home = layout.find_primary_file(name)
         assert home is not None
-        for part in collect_parts(layout, [name]):
-            own = layout.find_home(part)
+        for part in collect_dependencies(layout, [name]):
+            own = layout.find_primary_file(part)
             is_chosen = own is not None and parse_mode(os.path.basename(own.path)) is not None  # with its profile
-            if not is_chosen and layout.find_rivals(part, own):
+            if not is_chosen and layout.find_other_files(part, own):
                 return False
         if not layout.loaders:
             return not self._find_test_setter(layout, name)
@@ -132,10 +133,10 @@ class Routing:
             and name not in MODE_NAMES
             and TEST not in self.modes
             and not self._is_replaced(layout, home)
-            and not layout.find_setters(name)
+            and not layout.find_default_setters(name)
         )
 
-    def check_files(self, layout: Layout) -> None:
+    def check_files(self, layout: DotenvLayout) -> None:
         """Say how to get the settings in a fresh clone or work tree, which has none of the imported files."""
         if layout.imported or not layout.table.files:
             return
@@ -149,9 +150,9 @@ class Routing:
                 f"{missing}; run `{format_copy(other, os.path.relpath(path))}` to copy it from the main worktree"
             )
         elif layout.examples:
-            self._advise(f"{missing}; run `fw setup` to create it from {_show(layout.examples[0])}")
+            self._advise(f"{missing}; run `fw setup` to create it from {_format_path(layout.examples[0])}")
 
-    def check_unresolved(self, layout: Layout, plain: Collection[str]) -> None:
+    def check_unresolved(self, layout: DotenvLayout, plain: Collection[str]) -> None:
         """Warn of 1Password references that are still in the imported files, where a loader takes them for values.
 
         Args:
@@ -161,36 +162,39 @@ class Routing:
             names = [
                 name
                 for name, line in file.lines.items()
-                if is_unresolved(line.text) and name not in plain and name not in self._environment
-                if (layout.find_home(name) is file if file.mode is None else self.is_loaded(layout, file))
+                if needs_op(line.text) and name not in plain and name not in self._environment
+                if (layout.find_primary_file(name) is file if file.mode is None else self.is_loaded(layout, file))
             ]
             if names:
                 from ...model.op_references import describe_unresolved, runs_op
 
                 if not runs_op(self._words):
                     self._warn(
-                        f"{describe_unresolved(names, _show(file))}; run `fw import {_show(file)}`, or use `op run`"
+                        f"{describe_unresolved(names, _format_path(file))}; run `fw import {_format_path(file)}`, "
+                        "or use `op run`"
                     )
 
-    def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
+    def check_parts(self, layout: DotenvLayout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
-        for part in collect_parts(layout, parts):
-            if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
-                self._warn(f"{_show(rivals[0])} sets {part}, but that value is not used to build {name}")
+        for part in collect_dependencies(layout, parts):
+            if layout.loaders and (rivals := self._list_other_files(layout, part, layout.find_primary_file(part))):
+                self._warn(f"{_format_path(rivals[0])} sets {part}, but that value is not used to build {name}")
 
-    def _list_rivals(self, layout: Layout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
+    def _list_other_files(self, layout: DotenvLayout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
         """The other files that set a variable; those that may be hidden count only in their own mode."""
         return [
             file
-            for file in layout.find_rivals(name, home)
+            for file in layout.find_other_files(name, home)
             if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
 
-    def _list_setters(self, layout: Layout, name: str) -> list[str]:
+    def _list_setters(self, layout: DotenvLayout, name: str) -> list[str]:
         """The files with a default that the plain variable would override."""
-        return [] if is_store_first(layout.loaders) else layout.find_setters(name, in_tests="test" in self.modes)
+        return (
+            [] if is_store_first(layout.loaders) else layout.find_default_setters(name, in_tests="test" in self.modes)
+        )
 
-    def _find_test_setter(self, layout: Layout, name: str) -> str | None:
+    def _find_test_setter(self, layout: DotenvLayout, name: str) -> str | None:
         """The file with a default that this command applies, because it runs tests."""
         if "test" not in self.modes or not (paths := self._list_setters(layout, name)):
             return None
@@ -198,19 +202,19 @@ class Routing:
 
         return next((path for path in paths if applies_to_tests(path, layout.table.directory)), None)
 
-    def _is_replaced(self, layout: Layout, home: DotenvFile) -> bool:
+    def _is_replaced(self, layout: DotenvLayout, home: DotenvFile) -> bool:
         if "phpdotenv" not in layout.table.loaders:
             return False
-        from .modes import is_replaced
+        from .modes import is_replaced_by_laravel
 
-        return is_replaced(home.path, self._words, self._environment, self.modes)
+        return is_replaced_by_laravel(home.path, self._words, self._environment, self.modes)
 
-    def _is_skipped(self, layout: Layout, home: DotenvFile) -> bool:
+    def _is_skipped(self, layout: DotenvLayout, home: DotenvFile) -> bool:
         return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
 
-    def _allows_override(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
+    def _allows_override(self, layout: DotenvLayout, name: str, home: DotenvFile | None) -> bool:
         """Whether to set a variable that no reference can deliver: unless the command evidently uses another value."""
-        rivals = [file for file in layout.find_rivals(name, home) if home is None or not home.overrides(file)]
+        rivals = [file for file in layout.find_other_files(name, home) if home is None or not home.overrides(file)]
         winners = [
             file.path
             for file in rivals
@@ -238,24 +242,24 @@ class Routing:
                 self._mention(f"{text}; use `fw run --except {name}` for a command that needs the other one")
         return True
 
-    def _is_development(self, layout: Layout) -> bool:
+    def _is_development(self, layout: DotenvLayout) -> bool:
         """Whether this is a developer's checkout.  A CI job has stored values in order to give them to its tests."""
         from ..requirement import find_in_main_work_tree
 
         return layout.is_adopted or find_in_main_work_tree(layout.locate(".env")) is not None
 
-    def _allows_copy(self, layout: Layout, home: DotenvFile, line: Line, value: str) -> bool:
+    def _allows_copy(self, layout: DotenvLayout, home: DotenvFile, line: DotenvLine, value: str) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
-        loaders, parts = layout.loaders, collect_parts(layout, [line.name])
-        is_built = bool(list_parts(line.text)) and not line.text.startswith("'")
+        loaders, parts = layout.loaders, collect_dependencies(layout, [line.name])
+        is_built = bool(list_used_variables(line.text)) and not line.text.startswith("'")
         if not is_built and not is_sample(layout, line) and choose_form(layout, home, line.name, value).form != "value":
             self._mention(
-                f"using the plaintext value of {line.name} in {_show(home)}, not a stored one; run "
-                f"`fw import {_show(home)}` to move it to the store"
+                f"using the plaintext value of {line.name} in {_format_path(home)}, not a stored one; run "
+                f"`fw import {_format_path(home)}` to move it to the store"
             )
         for part in parts:
-            own = layout.find_home(part)
-            if self._list_rivals(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
+            own = layout.find_primary_file(part)
+            if self._list_other_files(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
                 return False
         if not loaders:
             return not self._find_test_setter(layout, line.name)
@@ -269,5 +273,5 @@ class Routing:
         )
 
 
-def _show(file: DotenvFile) -> str:
+def _format_path(file: DotenvFile) -> str:
     return os.path.relpath(file.path)

@@ -18,7 +18,7 @@ from .layout import is_searched, read_source
 from .modes import TEST, is_loaded_in, is_test_path
 
 if TYPE_CHECKING:
-    from .layout import Layout
+    from .layout import DotenvLayout
 
 _CODE: Final = (
     ".py", ".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".rb", ".rake", ".php", ".go", ".rs",
@@ -26,7 +26,7 @@ _CODE: Final = (
 _SCRIPTS: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
-_MOST_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
+_MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
 _VARIABLE: Final = r"""(?:env|ENV|environ|_SERVER)(?:\.NAME\b|\[["']NAME["']\])"""
@@ -58,7 +58,7 @@ _ROW: Final = r"""(?<![\w.])NAME["']?\s*(?::|=>?)\s*["'`]"""
 _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 
 
-def may_set(path: str) -> bool:
+def may_set_defaults(path: str) -> bool:
     """Whether a file is of a kind that `has_default` understands."""
     return path.endswith(_CODE + _SCRIPTS) and not path.endswith("Dockerfile")
 
@@ -85,7 +85,7 @@ def search_setters(folder: str, names: Collection[str]) -> list[str]:
     return sorted(set(_search_by_name(folder, names).values()))
 
 
-def list_setter_warnings(layout: Layout) -> list[str]:
+def list_setter_warnings(layout: DotenvLayout) -> list[str]:
     """A warning for each file whose value may lose to a stored secret under `run`.  This walks the folder."""
     directory, loaders = layout.table.directory, layout.loaders
     lines = {name: line for name in layout.table.variables if (line := layout.find_line(name)) and line.is_moved}
@@ -93,12 +93,12 @@ def list_setter_warnings(layout: Layout) -> list[str]:
     setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
     found: dict[str, list[str]] = {}
     for name, line in lines.items():
-        home, is_exact = layout.find_home(name), can_refer and line.form == "reference"
+        home, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
         assert home is not None
         # `run` turns the comment into a reference for a dotenv file, where the loaders can expand one.
-        rivals = [] if can_refer else layout.find_rivals(name, home)
+        rivals = [] if can_refer else layout.find_other_files(name, home)
         paths = [each.path for each in rivals if not (home.overrides(each) or each.overrides(home))]
-        known = layout.find_setters(name)
+        known = layout.find_default_setters(name)
         if name in setters and not (is_exact and known):
             paths.append(setters[name])
         for path in paths:
@@ -107,12 +107,14 @@ def list_setter_warnings(layout: Layout) -> list[str]:
     return [_describe(layout, path, names, can_refer=can_refer) for path, names in found.items()]
 
 
-def _describe(layout: Layout, path: str, names: list[str], *, can_refer: bool) -> str:
+def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:
     directory = layout.table.directory
     text = f"{os.path.relpath(path)} also sets {', '.join(names)}"
     if can_refer:
         return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
-    is_for_tests = applies_to_tests(path, directory) if may_set(path) else is_loaded_in(path, directory, {TEST})
+    is_for_tests = (
+        applies_to_tests(path, directory) if may_set_defaults(path) else is_loaded_in(path, directory, {TEST})
+    )
     unless = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
     return (
         f"{text}; `fw run` overrides that with the stored value{unless}. To accept this, add the file to `hides` under "
@@ -123,7 +125,7 @@ def _describe(layout: Layout, path: str, names: list[str], *, can_refer: bool) -
 def _search_by_name(folder: str, names: Collection[str]) -> dict[str, str]:
     found: dict[str, str] = {}
     waiting = set(names)
-    for path, _ in zip(_walk(folder), range(_MOST_FILES), strict=False):
+    for path, _ in zip(_walk(folder), range(_MAX_FILES), strict=False):
         if not waiting:
             break
         text = read_source(path)
@@ -141,6 +143,6 @@ def _walk(top: str) -> Iterator[str]:
     while waiting:
         folder, below, files = next(os.walk(waiting.popleft()), ("", [], []))
         if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*below, *files]):
-            yield from (os.path.join(folder, name) for name in sorted(files) if may_set(name))
+            yield from (os.path.join(folder, name) for name in sorted(files) if may_set_defaults(name))
             paths = (os.path.join(folder, name) for name in sorted(below) if is_searched(name))
             waiting += [path for path in paths if not is_link(path)]

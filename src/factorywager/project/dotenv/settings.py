@@ -12,17 +12,17 @@ from ...model.dangerous_variables import is_dangerous
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
 from ..manifest.compiled import Declaration
-from ..outcome import ValueOutcome, ValueStatus, revealed
-from .layout import LONGEST, is_within
-from .values import Expander, collect_parts, is_unresolved
+from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from .layout import MAX_DOTENV_BYTES, is_within
+from .values import Expander, collect_dependencies, needs_op
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..resolver import Resolver
-    from .layout import DotenvFile, Layout
+    from .layout import DotenvFile, DotenvLayout
 
 
-def find_settings(layouts: Iterable[Layout], declared: Collection[str]) -> dict[str, Layout]:
+def find_settings(layouts: Iterable[DotenvLayout], declared: Collection[str]) -> dict[str, DotenvLayout]:
     """Return the layout that has each setting; that of a lower folder wins."""
     return {
         name: layout
@@ -30,12 +30,12 @@ def find_settings(layouts: Iterable[Layout], declared: Collection[str]) -> dict[
         for file in layout.imported
         for name, line in file.lines.items()
         if line.form == "value" and name not in declared
-        if layout.find_home(name) is file and is_within(file.real, layout.top)  # a link may lead to any file
+        if layout.find_primary_file(name) is file and is_within(file.real, layout.top)  # a link may lead to any file
     }
 
 
 def expand_settings(
-    settings: Mapping[str, Layout], environment: Mapping[str, str], secrets: Mapping[str, str]
+    settings: Mapping[str, DotenvLayout], environment: Mapping[str, str], secrets: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the values of these settings, without those that hold a reference or a NUL.
 
@@ -46,13 +46,13 @@ def expand_settings(
     expanders = {layout: Expander(layout, environment, secrets.get) for layout in {*settings.values()}}
     parsed: dict[str, Mapping[str, str]] = {}
     for name, layout in settings.items():
-        file, value = layout.find_home(name), expanders[layout].read(name)
+        file, value = layout.find_primary_file(name), expanders[layout].read(name)
         assert file is not None
         if value is None and is_within(file.real, layout.top):
             if file.path not in parsed:
                 parsed[file.path] = _parse(file, {**environment, **secrets})
             value = parsed[file.path].get(name)
-        if value is not None and not ("\0" in value or SCHEME in file.lines[name].text or is_unresolved(value)):
+        if value is not None and not ("\0" in value or SCHEME in file.lines[name].text or needs_op(value)):
             found[name] = value
     return found
 
@@ -66,25 +66,25 @@ def read_settings(
     resolver: Resolver, names: Iterable[str], *, callers_first: bool, unlock: bool
 ) -> Flow[dict[str, ValueOutcome]]:
     """See `Resolver.read_settings`."""
-    from ...formats.classification import suspect
+    from ...formats.classification import find_suspicion
 
     declared, environment = resolver.manifest.declarations, resolver.environment if callers_first else {}
     settings = {name: resolver.dotenv.settings[name] for name in names}
-    parts = {name: sorted(collect_parts(layout, [name]) & declared.keys()) for name, layout in settings.items()}
+    parts = {name: sorted(collect_dependencies(layout, [name]) & declared.keys()) for name, layout in settings.items()}
     readable = [name for name in {each for own in parts.values() for each in own} if declared[name].reaches("get")]
     inputs = (
         (yield from resolver.resolve_for_program(readable, callers_first=callers_first, unlock=unlock))
         if readable
         else {}
     )
-    secrets = revealed(inputs)
+    secrets = reveal_and_wipe(inputs)
     values = expand_settings(settings, environment, secrets)
     outcomes = {}
     for name, layout in settings.items():
-        home = layout.find_home(name)
+        home = layout.find_primary_file(name)
         assert home is not None
         text, source = (environment[name], "the environment") if name in environment else (values.get(name), home.path)
-        is_secret = any(declared[each].secret for each in parts[name]) or suspect(name, text or "") is not None
+        is_secret = any(declared[each].secret for each in parts[name]) or find_suspicion(name, text or "") is not None
         declaration = Declaration(name, {"required": True, "secret": is_secret, "deliver": "run", "chain": []})
         outcome = ValueOutcome(declaration, ValueStatus.INVALID)
         absent = [each for each in parts[name] if each not in secrets and name not in environment]
@@ -93,7 +93,7 @@ def read_settings(
             outcome = outcome._replace(status=ValueStatus.FAILED, problem=problem, error=failed.error)
         elif missing := next((each for each in absent if resolver.manifest.requires(declared[each])), None):
             outcome = outcome._replace(problem=f"it depends on {missing}, which has no value here")
-        elif text is None and is_unresolved(home.lines[name].text):
+        elif text is None and needs_op(home.lines[name].text):
             from ...model.op_references import describe_unresolved
 
             outcome = outcome._replace(problem=describe_unresolved([name], os.path.relpath(source)))
@@ -108,9 +108,11 @@ def read_settings(
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:
     """A file as python-dotenv reads it, for the spellings on which loaders differ."""
     from ...formats.dotenv import read_values
-    from ...transports.files.reading import read_found
+    from ...transports.files.reading import read_regular_file
 
     references = {line.text: environment.get(name, "") for name, line in file.lines.items() if line.form == "reference"}
     with suppress(OSError):
-        return read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), {**environment, **references})
+        return read_values(
+            read_regular_file(file.real, MAX_DOTENV_BYTES), os.path.relpath(file.path), {**environment, **references}
+        )
     return {}

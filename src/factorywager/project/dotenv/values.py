@@ -10,29 +10,29 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from ...model.reference import SCHEME
-from .layout import DotenvFile, Layout, is_within
+from .layout import DotenvFile, DotenvLayout, is_within
 
 if TYPE_CHECKING:
-    from .lines import Line
+    from .lines import DotenvLine
 
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
 _SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
 _ONLY_WITH_BRACES: Final = ("python", "phpdotenv", "make")  # the dialects in which $NAME is no variable
 _PARTS_FROM_FILE: Final = ("dotenv-values", "pydantic-settings", "viper", "viper-env", "godotenv")  # not the caller's
-_DEEPEST: Final = 50  # values built from each other
-_LONGEST: Final = 1 << 17  # characters of a value; a longer one fits into no variable on Linux (execve(2))
+_MAX_DEPTH: Final = 50  # values built from each other
+_MAX_LENGTH: Final = 1 << 17  # characters of a value; a longer one fits into no variable on Linux (execve(2))
 
 
 class _UncertainError(Exception):
     """Loaders differ on a value, or it has none."""
 
 
-def list_parts(text: str) -> list[str]:
+def list_used_variables(text: str) -> list[str]:
     """The variables that a written value mentions."""
     return re.findall(_PART, text) if "$" in text else []
 
 
-def is_unresolved(text: str) -> bool:
+def needs_op(text: str) -> bool:
     """Whether a value has a 1Password reference, which only ``op`` can resolve."""
     if "op://" not in text:
         return False
@@ -41,14 +41,14 @@ def is_unresolved(text: str) -> bool:
     return has_op_reference(text)
 
 
-def collect_parts(layout: Layout, names: Iterable[str]) -> set[str]:
+def collect_dependencies(layout: DotenvLayout, names: Iterable[str]) -> set[str]:
     """These variables, and all from which their lines are built, directly or not."""
     found, waiting = set(), list(names)
     while waiting:
         if (name := waiting.pop()) not in found:
             found.add(name)
             line = layout.find_line(name)
-            waiting += list_parts(line.text) if line is not None and line.form == "value" else ()
+            waiting += list_used_variables(line.text) if line is not None and line.form == "value" else ()
     return found
 
 
@@ -62,7 +62,7 @@ def unquote_template(written: str) -> str | None:
     return None if is_odd or len(written) < 2 or written[-1] != mark else inner
 
 
-def read_caller(layout: Layout, name: str, environment: Mapping[str, str]) -> str | None:
+def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str, str]) -> str | None:
     """The caller's own value of a variable.
 
     A shell that has loaded the file without its secrets, as direnv does, has none: it exports an empty value, the
@@ -89,7 +89,9 @@ class Expander:
         stored: returns the stored value of a variable, or ``None``.
     """
 
-    def __init__(self, layout: Layout, environment: Mapping[str, str], stored: Callable[[str], str | None]) -> None:
+    def __init__(
+        self, layout: DotenvLayout, environment: Mapping[str, str], stored: Callable[[str], str | None]
+    ) -> None:
         self._layout = layout
         self._environment = environment
         self._stored = stored
@@ -102,7 +104,7 @@ class Expander:
 
     def read(self, name: str) -> str | None:
         """The value on a variable's line; ``None`` if it has none, or if that is not certain."""
-        home = self._layout.find_home(name)
+        home = self._layout.find_primary_file(name)
         if home is None or home.lines[name].form != "value":
             return None
         try:
@@ -112,24 +114,24 @@ class Expander:
 
     def expand(self, name: str, template: str) -> str | None:
         """A variable's stored text with its parts filled in; ``None`` if that is not certain."""
-        if "${" not in template and not any(map(self._layout.find_home, list_parts(template))):
+        if "${" not in template and not any(map(self._layout.find_primary_file, list_used_variables(template))):
             return template  # a colleague's value, whose $ is only a character
         try:
-            return self._fill(template, name, self._layout.find_home(name))
+            return self._fill(template, name, self._layout.find_primary_file(name))
         except _UncertainError:
             return None
 
-    def _read_line(self, file: DotenvFile, line: Line) -> str:
+    def _read_line(self, file: DotenvFile, line: DotenvLine) -> str:
         template = unquote_template(line.text)
         is_outside = not is_within(file.real, self._layout.top)  # a link may lead to any file
-        if template is None or is_outside or line.is_address or is_unresolved(template):
+        if template is None or is_outside or line.is_address or needs_op(template):
             raise _UncertainError
         return self._fill(template, line.name, file)
 
     def _fill(self, template: str, name: str, file: DotenvFile | None) -> str:
         if "$" not in template:
             return template
-        if name in self._open or len(self._open) > _DEEPEST:
+        if name in self._open or len(self._open) > _MAX_DEPTH:
             raise _UncertainError
         loaders = self._layout.loaders
         needs_braces = not loaders or any(each.syntax in _ONLY_WITH_BRACES for each in loaders)
@@ -150,17 +152,17 @@ class Expander:
             text = re.sub(_SUBSTITUTION, replace, template)
         finally:
             self._open.discard(name)
-        if len(text) > _LONGEST:
+        if len(text) > _MAX_LENGTH:
             raise _UncertainError
         return text
 
     def _look_up(self, name: str) -> str | None:
         if name not in self._known:
-            home = self._layout.find_home(name)
+            home = self._layout.find_primary_file(name)
             is_files = home is not None and self._prefers_file
-            value = None if is_files else read_caller(self._layout, name, self._environment)
+            value = None if is_files else read_caller_value(self._layout, name, self._environment)
             if value is None and home is not None and home.lines[name].form == "value":
-                is_replaced = name in self._declared and not is_deciding(self._layout, home.lines[name])
+                is_replaced = name in self._declared and not overrides_stored_value(self._layout, home.lines[name])
                 value = self._stored(name) if is_replaced else None
                 value = self._read_line(home, home.lines[name]) if value is None else value
             elif value is None and name in self._declared:
@@ -176,9 +178,9 @@ def _is_later(file: DotenvFile, part: str, name: str) -> bool:
     return part in file.lines and name in file.lines and file.lines[part].span >= file.lines[name].span
 
 
-def is_deciding(layout: Layout, line: Line) -> bool:
+def overrides_stored_value(layout: DotenvLayout, line: DotenvLine) -> bool:
     """Whether a line's own value wins over the stored one.  An unedited sample does only after `import` or `setup`."""
-    if line.is_moved or is_unresolved(line.text):
+    if line.is_moved or needs_op(line.text):
         return False
     if layout.is_adopted or not is_sample(layout, line):
         return True
@@ -186,15 +188,15 @@ def is_deciding(layout: Layout, line: Line) -> bool:
     return bool(examples) and line.text.strip("'\"`") not in ("", *examples)
 
 
-def is_sample(layout: Layout, line: Line) -> bool:
+def is_sample(layout: DotenvLayout, line: DotenvLine) -> bool:
     """Whether a line still has what a colleague gets from the example file: nothing, a placeholder, or its value."""
     from ...detection.placeholders import is_placeholder
 
     text = line.text.strip("'\"`")
-    if not text or list_parts(text):
+    if not text or list_used_variables(text):
         return not text
     return text in _list_example_values(layout, line.name) or is_placeholder(text)
 
 
-def _list_example_values(layout: Layout, name: str) -> list[str]:
+def _list_example_values(layout: DotenvLayout, name: str) -> list[str]:
     return [file.lines[name].text.strip("'\"`") for file in layout.examples if name in file.lines]

@@ -8,9 +8,9 @@ from typing import Any, Final, Literal, TypeAlias
 from ...model.named_tuple import NamedTuple
 
 # The form of an option's own value in a manifest.
-Shape: TypeAlias = Literal["integer", "number", "boolean", "text", "texts", "type"]
+OptionShape: TypeAlias = Literal["integer", "number", "boolean", "text", "texts", "type"]
 
-PYTHON_TYPES: Final[Mapping[Shape, type | tuple[type, ...]]] = {
+PYTHON_TYPES: Final[Mapping[OptionShape, type | tuple[type, ...]]] = {
     "integer": int,
     "number": (int, float),
     "boolean": bool,
@@ -20,7 +20,7 @@ PYTHON_TYPES: Final[Mapping[Shape, type | tuple[type, ...]]] = {
 }
 
 
-class Option(NamedTuple):
+class KindOption(NamedTuple):
     """One option of a type.
 
     Attributes:
@@ -29,22 +29,22 @@ class Option(NamedTuple):
         choices: the only texts allowed; any if empty.
     """
 
-    shape: Shape
+    shape: OptionShape
     summary: str
     choices: Sequence[str] = ()
 
 
-class Kind(NamedTuple):
+class ValueKind(NamedTuple):
     """One type of value.
 
     Attributes:
         name: as a manifest has it.
         summary: one clause, for the reference and for editors.
-        convert: converts a text to Python, by the type's options; raises `InvalidError`.
+        convert: converts a text to Python, by the type's options; raises `InvalidValueError`.
         options: by name.
     """
 
     name: str
     summary: str
     convert: Callable[[str, Mapping[str, Any]], Any]
-    options: Mapping[str, Option] = {}
+    options: Mapping[str, KindOption] = {}

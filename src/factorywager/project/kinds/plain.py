@@ -7,15 +7,15 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from ...model.fields import InvalidError
-from .kind import Kind, Option
+from ...model.fields import InvalidValueError
+from .kind import KindOption, ValueKind
 
 N = TypeVar("N", int, float)
 
 _YES: Final = frozenset({"1", "true", "yes", "on"})
 _NO: Final = frozenset({"0", "false", "no", "off"})
 
-_SPAN: Final = re.compile(r"([0-9]{1,9})(ms|s|m|h|d|w)")
+_DURATION_PART: Final = re.compile(r"([0-9]{1,9})(ms|s|m|h|d|w)")
 _SECONDS: Final = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 
 _CHARACTERS: Final = {
@@ -29,93 +29,93 @@ _CHARACTERS: Final = {
 }
 
 
-def _string(text: str, options: Mapping[str, Any]) -> str:
+def _parse_string(text: str, options: Mapping[str, Any]) -> str:
     size = len(text)
     if "length" in options and size != options["length"]:
-        raise InvalidError(f"must be exactly {options['length']} characters long, not {size}")
+        raise InvalidValueError(f"must be exactly {options['length']} characters long, not {size}")
     if size < options.get("min_length", 0):
-        raise InvalidError(f"must be at least {options['min_length']} characters long, not {size}")
+        raise InvalidValueError(f"must be at least {options['min_length']} characters long, not {size}")
     if size > options.get("max_length", size):
-        raise InvalidError(f"must be at most {options['max_length']} characters long, not {size}")
+        raise InvalidValueError(f"must be at most {options['max_length']} characters long, not {size}")
     name = "digits" if options.get("digits") else options.get("characters")
     if name is not None:
         expression, what = _CHARACTERS[name]
         if not re.fullmatch(expression, text):
-            raise InvalidError(f"must contain only {what}")
+            raise InvalidValueError(f"must contain only {what}")
     return text
 
 
-def _int(text: str, options: Mapping[str, Any]) -> int:
+def _parse_int(text: str, options: Mapping[str, Any]) -> int:
     if not re.fullmatch("[+-]?[0-9]{1,40}", text):
-        raise InvalidError("must be an integer")
-    return _within(int(text), options)
+        raise InvalidValueError("must be an integer")
+    return _check_bounds(int(text), options)
 
 
-def _float(text: str, options: Mapping[str, Any]) -> float:
+def _parse_float(text: str, options: Mapping[str, Any]) -> float:
     if not re.fullmatch(r"[+-]?(?:[0-9]{1,40}\.?[0-9]{0,40}|\.[0-9]{1,40})(?:[eE][+-]?[0-9]{1,3})?", text):
-        raise InvalidError("must be a number")
-    return _within(float(text), options)
+        raise InvalidValueError("must be a number")
+    return _check_bounds(float(text), options)
 
 
-def _within(number: N, options: Mapping[str, Any]) -> N:
+def _check_bounds(number: N, options: Mapping[str, Any]) -> N:
     if number < options.get("min", number):
-        raise InvalidError(f"must be at least {options['min']}")
+        raise InvalidValueError(f"must be at least {options['min']}")
     if number > options.get("max", number):
-        raise InvalidError(f"must be at most {options['max']}")
+        raise InvalidValueError(f"must be at most {options['max']}")
     return number
 
 
-def _bool(text: str, options: Mapping[str, Any]) -> bool:
+def _parse_bool(text: str, options: Mapping[str, Any]) -> bool:
     word = text.lower()
     if word not in _YES and word not in _NO:
-        raise InvalidError("must be a boolean (1/0, true/false, yes/no or on/off)")
+        raise InvalidValueError("must be a boolean (1/0, true/false, yes/no or on/off)")
     return word in _YES
 
 
-def _enum(text: str, options: Mapping[str, Any]) -> str:
+def _parse_enum(text: str, options: Mapping[str, Any]) -> str:
     if text not in options.get("values", ()):
-        raise InvalidError(f"must be one of: {', '.join(options.get('values', ()))}")
+        raise InvalidValueError(f"must be one of: {', '.join(options.get('values', ()))}")
     return text
 
 
-def _regex(text: str, options: Mapping[str, Any]) -> re.Pattern[str]:
+def _parse_regex(text: str, options: Mapping[str, Any]) -> re.Pattern[str]:
     # `re` warns about sets such as `[[a]`, and some warnings quote the value. `catch_warnings` is not thread-safe.
     warnings.filterwarnings("ignore", module=re.escape(__name__))
     try:
         return re.compile(text)
     except (re.error, RecursionError, OverflowError):
-        raise InvalidError("must be a valid Python regular expression") from None
+        raise InvalidValueError("must be a valid Python regular expression") from None
 
 
-def _duration(text: str, options: Mapping[str, Any]) -> float:
-    parts = _SPAN.findall(text)
+def _parse_duration(text: str, options: Mapping[str, Any]) -> float:
+    parts = _DURATION_PART.findall(text)
     if not parts or "".join(number + unit for number, unit in parts) != text:
-        raise InvalidError("must be a duration such as 500ms, 30s, 1h30m or 90d")
-    return _within(float(sum(int(number) * _SECONDS[unit] for number, unit in parts)), options)
+        raise InvalidValueError("must be a duration such as 500ms, 30s, 1h30m or 90d")
+    return _check_bounds(float(sum(int(number) * _SECONDS[unit] for number, unit in parts)), options)
 
 
 _BOUNDS: Final = {
-    "min": Option("number", "minimum value"),
-    "max": Option("number", "maximum value"),
+    "min": KindOption("number", "minimum value"),
+    "max": KindOption("number", "maximum value"),
 }
 
 KINDS: Final = (
-    Kind(
+    ValueKind(
         "string",
         "a string",
-        _string,
+        _parse_string,
         {
-            "min_length": Option("integer", "minimum length"),
-            "max_length": Option("integer", "maximum length"),
-            "length": Option("integer", "exact length"),
-            "characters": Option("text", "allowed character set", tuple(_CHARACTERS)),
-            "digits": Option("boolean", "whether only digits are allowed"),
+            "min_length": KindOption("integer", "minimum length"),
+            "max_length": KindOption("integer", "maximum length"),
+            "length": KindOption("integer", "exact length"),
+            "characters": KindOption("text", "allowed character set", tuple(_CHARACTERS)),
+            "digits": KindOption("boolean", "whether only digits are allowed"),
         },
     ),
-    Kind("int", "an integer", _int, _BOUNDS),
-    Kind("float", "a number", _float, _BOUNDS),
-    Kind("bool", "a boolean: 1/0, true/false, yes/no or on/off", _bool),
-    Kind("enum", "one of a fixed set of strings", _enum, {"values": Option("texts", "allowed values")}),
-    Kind("regex", "a Python regular expression", _regex),
-    Kind("duration", "a duration such as 500ms, 30s, 1h30m or 90d", _duration, _BOUNDS),
+    ValueKind("int", "an integer", _parse_int, _BOUNDS),
+    ValueKind("float", "a number", _parse_float, _BOUNDS),
+    ValueKind("bool", "a boolean: 1/0, true/false, yes/no or on/off", _parse_bool),
+    ValueKind("enum", "one of a fixed set of strings", _parse_enum, {"values": KindOption("texts", "allowed values")}),
+    ValueKind("regex", "a Python regular expression", _parse_regex),
+    ValueKind("duration", "a duration such as 500ms, 30s, 1h30m or 90d", _parse_duration, _BOUNDS),
 )

@@ -6,47 +6,47 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...model.fields import InvalidError
+from ...model.fields import InvalidValueError
 from ...model.named_tuple import NamedTuple
 from . import addresses, encoded, plain
-from .kind import PYTHON_TYPES, Kind, Option
+from .kind import PYTHON_TYPES, KindOption, ValueKind
 
 
-def _list(text: str, options: Mapping[str, Any]) -> list[Any]:
+def _parse_list(text: str, options: Mapping[str, Any]) -> list[Any]:
     separator = options.get("separator", ",")
     parts = [part.strip() for part in text.split(separator)] if text else []
-    of = read(options.get("of", "string"))
+    of = parse_type(options.get("of", "string"))
     values = []
     for number, part in enumerate(parts, 1):
         try:
             values.append(of.convert(part))
-        except InvalidError as error:
-            raise InvalidError(f"is a list in which item {number} {error}") from None
+        except InvalidValueError as error:
+            raise InvalidValueError(f"is a list in which item {number} {error}") from None
     return values
 
 
-LIST: Final = Kind(
+LIST: Final = ValueKind(
     "list",
     "a list of values, separated by commas by default",
-    _list,
+    _parse_list,
     {
-        "of": Option("type", "type of each item (default: string)"),
-        "separator": Option("text", "separator between items (default: a comma)"),
+        "of": KindOption("type", "type of each item (default: string)"),
+        "separator": KindOption("text", "separator between items (default: a comma)"),
     },
 )
 
-KINDS: Final[Mapping[str, Kind]] = MappingProxyType(
+KINDS: Final[Mapping[str, ValueKind]] = MappingProxyType(
     {kind.name: kind for kind in (*plain.KINDS, *addresses.KINDS, *encoded.KINDS, LIST)}
 )
 
 
-class Type(NamedTuple):
+class DeclaredType(NamedTuple):
     """A type with its options, as one declaration demands it.
 
     .. versionadded:: 1.4
     """
 
-    kind: Kind
+    kind: ValueKind
     options: Mapping[str, Any]
 
     def convert(self, text: str) -> Any:
@@ -57,11 +57,11 @@ class Type(NamedTuple):
         """
         if text != text.strip() and self.kind.name not in ("string", "pem", "ssh-key", "json", "regex"):
             where = "start" if text != text.lstrip() else "end"
-            raise InvalidError(f"must not {where} with whitespace (check for a copy-and-paste error)")
+            raise InvalidValueError(f"must not {where} with whitespace (check for a copy-and-paste error)")
         return self.kind.convert(text, self.options)
 
 
-class SpecificationError(ValueError):
+class TypeSpecificationError(ValueError):
     """A type in a manifest that does not exist, or has wrong options.
 
     Attributes:
@@ -75,66 +75,68 @@ class SpecificationError(ValueError):
         self.near = near
 
 
-def read(specification: object) -> Type:
+def parse_type(specification: object) -> DeclaredType:
     """The type that a manifest names.
 
     Raises:
         SpecificationError: there is no such type, or its options are wrong.
     """
     if isinstance(specification, str):
-        return Type(_kind(specification), {})
+        return DeclaredType(_find_kind(specification), {})
     if not isinstance(specification, Mapping) or len(specification) != 1:
-        raise SpecificationError(
+        raise TypeSpecificationError(
             'type must be a name such as "int", or a table with one key such as { int = { min = 1 } }'
         )
     ((name, options),) = specification.items()
-    kind = _kind(name)
+    kind = _find_kind(name)
     if kind.name == "token" and isinstance(options, str):
         options = {"issuer": options}
     if kind.name == "enum" and isinstance(options, list):
         options = {"values": options}
     if not isinstance(options, Mapping):
-        raise SpecificationError(f"the options for type {name} must be a table", (name,))
+        raise TypeSpecificationError(f"the options for type {name} must be a table", (name,))
     for key, value in options.items():
         _check_option(kind, key, value)
     if kind.name == "enum" and not options.get("values"):
-        raise SpecificationError("type enum requires a list of values", (name,))
-    return Type(kind, options)
+        raise TypeSpecificationError("type enum requires a list of values", (name,))
+    return DeclaredType(kind, options)
 
 
-def described(specification: object) -> str:
+def describe_type(specification: object) -> str:
     """A type for a message, with its options: ``a string (length: 6, characters: digits)``."""
-    kind, options = read(specification)
+    kind, options = parse_type(specification)
     if kind.name == "token":
         return encoded.describe_token(options.get("issuer"))
     if kind.name == "enum":
         return f"one of: {', '.join(options['values'])}"
-    said = ", ".join(f"{key}: {_shown(value)}" for key, value in options.items())
-    return f"{kind.summary} ({said})" if said else kind.summary
+    details = ", ".join(f"{key}: {_format_option(value)}" for key, value in options.items())
+    return f"{kind.summary} ({details})" if details else kind.summary
 
 
-def _shown(value: object) -> str:
+def _format_option(value: object) -> str:
     match value:
         case bool():
             return "yes" if value else "no"
         case list():
             return " or ".join(map(str, value))
         case dict():
-            return described(value)
+            return describe_type(value)
     return str(value)
 
 
-def _kind(name: str) -> Kind:
+def _find_kind(name: str) -> ValueKind:
     kind = KINDS.get(name)
     if kind is None:
-        raise SpecificationError(f"unknown type {name!r}", near=_near(name, KINDS))
+        raise TypeSpecificationError(f"unknown type {name!r}", near=_suggest(name, KINDS))
     return kind
 
 
-def _check_option(kind: Kind, key: str, value: object) -> None:
+def _check_option(kind: ValueKind, key: str, value: object) -> None:
     option = kind.options.get(key)
     if option is None:
-        raise SpecificationError(f"type {kind.name} has no option {key!r}", (kind.name, key), _near(key, kind.options))
+        raise TypeSpecificationError(
+            f"type {kind.name} has no option {key!r}", (kind.name, key), _suggest(key, kind.options)
+        )
     fits = isinstance(value, PYTHON_TYPES[option.shape]) and (option.shape == "boolean" or not isinstance(value, bool))
     if option.shape == "texts":
         fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
@@ -143,23 +145,23 @@ def _check_option(kind: Kind, key: str, value: object) -> None:
         what = (
             "an array of strings" if option.shape == "texts" else f"{article} {option.shape.replace('text', 'string')}"
         )
-        raise SpecificationError(f"{key} must be {what}", (kind.name, key))
+        raise TypeSpecificationError(f"{key} must be {what}", (kind.name, key))
     if option.shape == "type":
         try:
-            read(value)
-        except SpecificationError as error:
-            raise SpecificationError(str(error), (kind.name, key, *error.path), error.near) from None
+            parse_type(value)
+        except TypeSpecificationError as error:
+            raise TypeSpecificationError(str(error), (kind.name, key, *error.path), error.near) from None
     if option.choices:
         for each in value if isinstance(value, list) else [value]:
             if each not in option.choices:
-                raise SpecificationError(
+                raise TypeSpecificationError(
                     f"{key} must be one of: {', '.join(option.choices)}",
                     (kind.name, key),
-                    _near(str(each), option.choices),
+                    _suggest(str(each), option.choices),
                 )
 
 
-def _near(name: str, known: Iterable[str]) -> str | None:
+def _suggest(name: str, known: Iterable[str]) -> str | None:
     from ...model.suggestions import suggest_name
 
     return suggest_name(name, known) or next((each for each in known if name.lower().startswith(each)), None)

@@ -5,19 +5,19 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ...detection.indirect_values import instruction
+from ...detection.indirect_values import describe_indirect_value
 from ...detection.placeholders import is_placeholder
-from ...detection.tokens import known
-from ...model.fields import InvalidError
+from ...detection.tokens import identify_token
+from ...model.fields import InvalidValueError
 from ...model.reference import is_reference
-from .encoded import issuer_of
-from .registry import read
+from .encoded import parse_issuer
+from .registry import parse_type
 
-_LONGEST: Final = 1 << 16  # characters; no variable is written that long by hand
+_MAX_LENGTH: Final = 1 << 16  # characters; no variable is written that long by hand
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 
 
-def type_of(name: str, value: str, *, example: bool = False) -> Any:
+def infer_type(name: str, value: str, *, example: bool = False) -> Any:
     """The type, as a manifest names it; ``None`` if the shape suggests none.
 
     Args:
@@ -25,27 +25,27 @@ def type_of(name: str, value: str, *, example: bool = False) -> Any:
         example: whether the value is of an example file.
     """
     text = value.strip()
-    if not text or len(text) > _LONGEST or instruction(text) is not None or is_reference(text):
+    if not text or len(text) > _MAX_LENGTH or describe_indirect_value(text) is not None or is_reference(text):
         return None
     truth = text.lower() in ("true", "false")
     if not truth and is_placeholder(text, example=example):
         return None
-    proposed = "bool" if truth else _proposed(name, text)
+    proposed = "bool" if truth else _guess_type(name, text)
     if proposed is None:
         return None
     try:
-        read(proposed).convert(value)
-    except InvalidError:
+        parse_type(proposed).convert(value)
+    except InvalidValueError:
         return None
     return proposed
 
 
-def _proposed(name: str, text: str) -> Any:
+def _guess_type(name: str, text: str) -> Any:
     words = [word.lower() for word in _WORD.findall(name)]
     last = words[-1] if words else ""
-    token = known(text)
+    token = identify_token(text)
     if token is not None:
-        return _GENERAL.get(token.name, {"token": issuer_of(token.name)})
+        return _GENERIC_TOKEN_TYPES.get(token.name, {"token": parse_issuer(token.name)})
     if re.fullmatch(r"(?:0|[1-9][0-9]{0,15})", text):
         return "port" if last == "port" else "int"
     for expression, proposed in _SHAPES:
@@ -54,7 +54,11 @@ def _proposed(name: str, text: str) -> Any:
     return "host" if last in ("host", "hostname", "domain") else None
 
 
-_GENERAL: Final = {"JSON Web Token": "jwt", "URL with a password": "url", "private key": "pem"}  # of no one issuer
+_GENERIC_TOKEN_TYPES: Final = {
+    "JSON Web Token": "jwt",
+    "URL with a password": "url",
+    "private key": "pem",
+}  # of no one issuer
 
 _SHAPES: Final = (
     (re.compile(r"-----BEGIN [A-Z0-9 ]+-----"), "pem"),

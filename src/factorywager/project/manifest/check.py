@@ -6,136 +6,147 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from ...formats.toml_text import Path
-from ...model.fields import InvalidError
-from ..kinds.registry import SpecificationError, read
-from .grammar import LINK, ROOT, ManifestKey
-from .problem import Problem, nearest
-from .requests import parse, parse_host
+from ...formats.toml_text import TomlPath
+from ...model.fields import InvalidValueError
+from ..kinds.registry import TypeSpecificationError, parse_type
+from .grammar import CHAIN_ITEM, ROOT, ManifestKey
+from .problem import ManifestProblem, suggest_similar
+from .requests import parse_host, parse_request_rule
 from .tree import ValueTree
 
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")  # POSIX.1, 8.1; every shell can set these
 _NAME: Final = re.compile(r"[A-Za-z0-9_.-]{1,100}")  # of profiles, sources, groups, scopes, commands
-SPAN: Final = re.compile(r"[1-9][0-9]{0,5}(s|m|h|d|w)")
+DURATION_PATTERN: Final = re.compile(r"[1-9][0-9]{0,5}(s|m|h|d|w)")
 _MODE: Final = re.compile(r"0?[0-7]{3}")
 
 
-def problems(tree: ValueTree) -> Iterator[Problem]:
+def check_grammar(tree: ValueTree) -> Iterator[ManifestProblem]:
     """The problems that one file has by itself."""
     project = tree.values.get("project")
     lax = isinstance(project, Mapping) and project.get("strict") is False
-    for problem in _table(tree, (), tree.values, ROOT):
+    for problem in _check_table(tree, (), tree.values, ROOT):
         unknown = "unknown" in problem.message.partition(" ")[0]
         yield problem._replace(is_warning=True) if lax and unknown else problem
 
 
-def _table(
-    tree: ValueTree, path: Path, values: Mapping[str, Any], keys: Mapping[str, ManifestKey], *, is_open: bool = False
-) -> Iterator[Problem]:
+def _check_table(
+    tree: ValueTree,
+    path: TomlPath,
+    values: Mapping[str, Any],
+    keys: Mapping[str, ManifestKey],
+    *,
+    is_open: bool = False,
+) -> Iterator[ManifestProblem]:
     for name, value in values.items():
         key = keys.get(name)
         here = (*path, name)
         if key is not None:
-            yield from _value(tree, here, value, key)
+            yield from _check_value(tree, here, value, key)
         elif not is_open:
             where = f" in [{'.'.join(map(str, path))}]" if path else ""
-            yield Problem(tree.place(here), f"unknown key {name!r}{where}", nearest(name, keys))
+            yield ManifestProblem(tree.place(here), f"unknown key {name!r}{where}", suggest_similar(name, keys))
 
 
-def _value(tree: ValueTree, path: Path, value: object, key: ManifestKey) -> Iterator[Problem]:
+def _check_value(tree: ValueTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
     if key.shape == "table":
-        yield from _tables(tree, path, value, key)
+        yield from _check_tables(tree, path, value, key)
         return
-    complaint = _COMPLAINTS[key.shape](value)
-    if complaint is not None:
-        yield Problem(tree.place(path), f"{path[-1]} {complaint}")
+    message = _SHAPE_CHECKS[key.shape](value)
+    if message is not None:
+        yield ManifestProblem(tree.place(path), f"{path[-1]} {message}")
     elif key.choices and value not in key.choices:
-        yield Problem(
-            tree.place(path), f"{path[-1]} must be one of: {', '.join(key.choices)}", nearest(str(value), key.choices)
+        yield ManifestProblem(
+            tree.place(path),
+            f"{path[-1]} must be one of: {', '.join(key.choices)}",
+            suggest_similar(str(value), key.choices),
         )
     elif key.shape == "type":
-        yield from _type(tree, path, value)
+        yield from _check_type(tree, path, value)
     elif key.shape == "chain":
-        yield from _chain(tree, path, value)
+        yield from _check_chain(tree, path, value)
     elif key.shape in _READERS:
-        yield from _requests(tree, path, value, _READERS[key.shape])
+        yield from _check_requests(tree, path, value, _READERS[key.shape])
 
 
-def _tables(tree: ValueTree, path: Path, value: object, key: ManifestKey) -> Iterator[Problem]:
+def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
     table = key.table or {}
     if not isinstance(value, Mapping):
-        yield Problem(tree.place(path), f"{path[-1]} must be a table")
+        yield ManifestProblem(tree.place(path), f"{path[-1]} must be a table")
     elif not key.each:
-        yield from _table(tree, path, value, table, is_open=key.is_open)
+        yield from _check_table(tree, path, value, table, is_open=key.is_open)
     else:
         for name, inner in value.items():
             here = (*path, name)
             if not (_VARIABLE if path == ("secrets",) else _NAME).fullmatch(name):
                 what = "variable name" if path == ("secrets",) else "name"
-                yield Problem(tree.place(here), f"invalid {what}: use letters, digits and underscores")
+                yield ManifestProblem(tree.place(here), f"invalid {what}: use letters, digits and underscores")
             elif path == ("scopes",) and isinstance(inner, list):
-                yield from _value(tree, here, inner, ManifestKey("texts", ""))
+                yield from _check_value(tree, here, inner, ManifestKey("texts", ""))
             elif not isinstance(inner, Mapping):
                 # the error does not repeat the text: it may be a value
-                yield Problem(tree.place(here), "expected a table", "never put secret values in the manifest")
+                yield ManifestProblem(tree.place(here), "expected a table", "never put secret values in the manifest")
             else:
-                yield from _table(tree, here, inner, table, is_open=key.is_open)
+                yield from _check_table(tree, here, inner, table, is_open=key.is_open)
 
 
-def _type(tree: ValueTree, path: Path, value: object) -> Iterator[Problem]:
+def _check_type(tree: ValueTree, path: TomlPath, value: object) -> Iterator[ManifestProblem]:
     try:
-        read(value)
-    except SpecificationError as error:
+        parse_type(value)
+    except TypeSpecificationError as error:
         hint = f"did you mean {error.near}?" if error.near else None
-        yield Problem(tree.place((*path, *error.path)), str(error), hint)
+        yield ManifestProblem(tree.place((*path, *error.path)), str(error), hint)
 
 
-def _chain(tree: ValueTree, path: Path, value: Any) -> Iterator[Problem]:
+def _check_chain(tree: ValueTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
     for at, link in enumerate(value):
         if isinstance(link, Mapping):
-            yield from _table(tree, (*path, at), link, LINK)
+            yield from _check_table(tree, (*path, at), link, CHAIN_ITEM)
             if "source" not in link:
-                yield Problem(tree.place((*path, at)), "this item in chain is missing the key 'source'")
+                yield ManifestProblem(tree.place((*path, at)), "this item in chain is missing the key 'source'")
 
 
-def _requests(tree: ValueTree, path: Path, value: Any, reader: Callable[[str], object]) -> Iterator[Problem]:
+def _check_requests(
+    tree: ValueTree, path: TomlPath, value: Any, reader: Callable[[str], object]
+) -> Iterator[ManifestProblem]:
     for at, text in enumerate(value):
         try:
             reader(text)
-        except InvalidError as error:
-            yield Problem(tree.place((*path, at)), f"this item {error}")
+        except InvalidValueError as error:
+            yield ManifestProblem(tree.place((*path, at)), f"this item {error}")
 
 
-_READERS: Final[Mapping[str, Callable[[str], object]]] = {"requests": parse, "hosts": parse_host}
+_READERS: Final[Mapping[str, Callable[[str], object]]] = {"requests": parse_request_rule, "hosts": parse_host}
 
 
-def _complaint(expected: str, *types: type) -> Any:
+def _make_type_check(expected: str, *types: type) -> Any:
     return lambda value: (
         None if isinstance(value, types) and not (isinstance(value, bool) and bool not in types) else expected
     )
 
 
-def _fits(expression: re.Pattern[str], expected: str) -> Any:
+def _make_pattern_check(expression: re.Pattern[str], expected: str) -> Any:
     return lambda value: None if isinstance(value, str) and expression.fullmatch(value) else expected
 
 
-def _texts(value: object) -> str | None:
+def _check_strings(value: object) -> str | None:
     fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
     return None if fits else "must be an array of strings"
 
 
-def _links(value: object) -> str | None:
+def _check_source_list(value: object) -> str | None:
     fits = isinstance(value, list) and value and all(isinstance(each, str | Mapping) for each in value)
     return None if fits else 'must be an array of sources, such as ["store", "env"]'
 
 
-def _required(value: object) -> str | None:
+def _check_required(value: object) -> str | None:
     return (
-        None if isinstance(value, bool) or _texts(value) is None else "must be true, false or an array of profile names"
+        None
+        if isinstance(value, bool) or _check_strings(value) is None
+        else "must be true, false or an array of profile names"
     )
 
 
-def _date(value: object) -> str | None:
+def _check_date(value: object) -> str | None:
     from datetime import date
 
     try:
@@ -145,7 +156,7 @@ def _date(value: object) -> str | None:
     return None
 
 
-def _pattern(value: object) -> str | None:
+def _check_pattern(value: object) -> str | None:
     if not isinstance(value, str):
         return "must be a string"
     try:
@@ -155,20 +166,20 @@ def _pattern(value: object) -> str | None:
     return None
 
 
-_COMPLAINTS: Final[Mapping[str, Any]] = {
-    "text": _complaint("must be a string", str),
-    "texts": _texts,
-    "integer": _complaint("must be an integer", int),
-    "boolean": _complaint("must be true or false", bool),
-    "name": _fits(_VARIABLE, "must be a valid environment variable name"),
-    "span": _fits(SPAN, "must be a duration such as 12h, 90d or 6w"),
-    "date": _date,
-    "mode": _fits(_MODE, 'must be a file mode in quotes, such as "0400"'),
-    "pattern": _pattern,
-    "type": _complaint("must be a type name or a table", str, dict),
-    "chain": _links,
-    "required": _required,
-    "requests": _texts,
-    "hosts": _texts,
+_SHAPE_CHECKS: Final[Mapping[str, Any]] = {
+    "text": _make_type_check("must be a string", str),
+    "texts": _check_strings,
+    "integer": _make_type_check("must be an integer", int),
+    "boolean": _make_type_check("must be true or false", bool),
+    "name": _make_pattern_check(_VARIABLE, "must be a valid environment variable name"),
+    "span": _make_pattern_check(DURATION_PATTERN, "must be a duration such as 12h, 90d or 6w"),
+    "date": _check_date,
+    "mode": _make_pattern_check(_MODE, 'must be a file mode in quotes, such as "0400"'),
+    "pattern": _check_pattern,
+    "type": _make_type_check("must be a type name or a table", str, dict),
+    "chain": _check_source_list,
+    "required": _check_required,
+    "requests": _check_strings,
+    "hosts": _check_strings,
     "any": lambda value: None,
 }

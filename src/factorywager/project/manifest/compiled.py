@@ -15,7 +15,7 @@ from ...model.ref import Ref, entry_name
 if TYPE_CHECKING:
     from .requests import AllowedRequest
 
-DEFAULT: Final = "default"  # the profile that is there without a declaration
+DEFAULT_PROFILE: Final = "default"  # the profile that is there without a declaration
 
 # Here and not in the grammar, which is not imported to read a manifest that was compiled before.
 # The levels that each `deliver` setting allows.  `broker` allows only requests, so no program has the value itself.
@@ -28,12 +28,12 @@ DELIVERIES: Final[Mapping[str, Sequence[str]]] = {
 }
 
 # Kinds of sources to which nothing is ever written.
-KEEP_NOTHING: Final = frozenset({"env", "file", "prompt", "command", "lease"})
+READ_ONLY_KINDS: Final = frozenset({"env", "file", "prompt", "command", "lease"})
 
-SCHEMA: Final = 8  # of the document; with another number, it is compiled again
+COMPILED_SCHEMA_VERSION: Final = 8  # of the document; with another number, it is compiled again
 
 
-class SourceLink(NamedTuple):
+class ChainItem(NamedTuple):
     """One source of a chain.
 
     Attributes:
@@ -45,10 +45,10 @@ class SourceLink(NamedTuple):
     goes_on: bool = False
 
 
-_link_to = lru_cache(maxsize=64)(SourceLink)  # most declarations have the same chain
+_make_chain_item = lru_cache(maxsize=64)(ChainItem)  # most declarations have the same chain
 
 
-class File(NamedTuple):
+class DeliveryFile(NamedTuple):
     """A file in which a value is delivered.
 
     Attributes:
@@ -93,9 +93,10 @@ class BrokenGroup(NamedTuple):
     present: Sequence[str]
 
     def __str__(self) -> str:
-        there = " and ".join(self.present) or "none"
+        present_names = " and ".join(self.present) or "none"
         return (
-            f"group {self.name}: {_SAID[self.rule]} of {', '.join(self.members)} must be set (currently set: {there})"
+            f"group {self.name}: {_RULE_LABELS[self.rule]} of {', '.join(self.members)} must be set "
+            f"(currently set: {present_names})"
         )
 
 
@@ -111,35 +112,35 @@ class Declaration:
         file: the file in which the value is delivered, if any.
     """
 
-    __slots__ = ("entry", "file", "said", "variable")
+    __slots__ = ("entry", "file", "table", "variable")
 
-    def __init__(self, variable: str, said: Mapping[str, Any]) -> None:
+    def __init__(self, variable: str, table: Mapping[str, Any]) -> None:
         self.variable = variable
-        self.said = said
-        self.entry = str(said.get("name") or entry_name(variable))
-        self.file = self._describe_file(said["as"]) if said.get("as") is not None else None
+        self.table = table
+        self.entry = str(table.get("name") or entry_name(variable))
+        self.file = self._describe_file(table["as"]) if table.get("as") is not None else None
 
     @property
-    def kept_as(self) -> str | None:
+    def foreign_entry(self) -> str | None:
         """The ``from`` key: the entry of another program or protocol that holds the value, if any."""
-        return self.said.get("from")
+        return self.table.get("from")
 
     @property
     def required(self) -> bool:
-        return bool(self.said["required"])
+        return bool(self.table["required"])
 
     @property
     def secret(self) -> bool:
-        return bool(self.said["secret"])
+        return bool(self.table["secret"])
 
     @property
     def delivery(self) -> str:
         """One of `DELIVERIES`."""
-        return str(self.said["deliver"])
+        return str(self.table["deliver"])
 
-    def named_in(self, source: str) -> str | None:
+    def name_in_source(self, source: str) -> str | None:
         """The value's name in one source of its chain, if it has a special one there."""
-        for link in self.said.get("chain", ()):
+        for link in self.table.get("chain", ()):
             if not isinstance(link, str) and link["source"] == source and "name" in link:
                 return str(link["name"])
         return None
@@ -151,30 +152,32 @@ class Declaration:
     @property
     def requests(self) -> list[AllowedRequest]:
         """The requests that may carry the value."""
-        from .requests import parse
+        from .requests import parse_request_rule
 
-        return [parse(text) for text in self.said.get("requests", ())]
+        return [parse_request_rule(text) for text in self.table.get("requests", ())]
 
     @property
-    def chain(self) -> list[SourceLink]:
+    def chain(self) -> list[ChainItem]:
         """The sources that are asked, in order."""
         return [
-            _link_to(each) if isinstance(each, str) else SourceLink(each["source"], each.get("on_failure") == "next")
-            for each in self.said["chain"]
+            _make_chain_item(each)
+            if isinstance(each, str)
+            else ChainItem(each["source"], each.get("on_failure") == "next")
+            for each in self.table["chain"]
         ]
 
     @property
     def type(self) -> Any:
-        """The type, as `kinds.registry.read` takes it."""
-        return self.said.get("type", "string")
+        """The type, as `kinds.registry.parse_type` takes it."""
+        return self.table.get("type", "string")
 
-    def _describe_file(self, said: Mapping[str, Any]) -> File:
-        name = said.get("file") or self.entry
-        return File(name, int(said.get("mode", "0400"), 8), said.get("variable") or self.variable)
+    def _describe_file(self, table: Mapping[str, Any]) -> DeliveryFile:
+        name = table.get("file") or self.entry
+        return DeliveryFile(name, int(table.get("mode", "0400"), 8), table.get("variable") or self.variable)
 
     def __getattr__(self, name: str) -> Any:
         """Any other key of the grammar; ``None`` if no file sets it."""
-        return self.said.get(name)
+        return self.table.get(name)
 
 
 class Manifest:
@@ -207,7 +210,7 @@ class Manifest:
     @property
     def services(self) -> Sequence[str]:
         """The services that may have the project's entries, strongest first."""
-        return self._profiled(self.document["services"])
+        return self._add_profiles(self.document["services"])
 
     def services_of(self, variable: str) -> Sequence[str]:
         """The services that may have one declaration's entry: from the project's to that of the one that declares it.
@@ -219,9 +222,9 @@ class Manifest:
     @cached_property
     def _services_by_home(self) -> list[list[str]]:
         services = self.document["services"]
-        return [self._profiled(services[home:]) for home in range(len(services))]
+        return [self._add_profiles(services[home:]) for home in range(len(services))]
 
-    def home_of(self, variable: str) -> str:
+    def find_home_service(self, variable: str) -> str:
         """The service to which a new entry of a declaration goes: that of the project that declares it."""
         return self.services_of(variable)[-len(self.profiles)]
 
@@ -233,10 +236,10 @@ class Manifest:
         at = services.index(service)
         return services[at - at % len(self.profiles)]
 
-    def _profiled(self, services: Sequence[str]) -> list[str]:
+    def _add_profiles(self, services: Sequence[str]) -> list[str]:
         """Return each service's name in each active profile, highest precedence first."""
         return [
-            service if profile == DEFAULT else f"{service}/{profile}"
+            service if profile == DEFAULT_PROFILE else f"{service}/{profile}"
             for service in reversed(services)
             for profile in reversed(self.profiles)
         ]
@@ -254,7 +257,7 @@ class Manifest:
     @cached_property
     def declarations(self) -> Mapping[str, Declaration]:
         """By variable, in the order of the files."""
-        return {name: Declaration(name, said) for name, said in self.document["secrets"].items()}
+        return {name: Declaration(name, table) for name, table in self.document["secrets"].items()}
 
     @cached_property
     def variable_names(self) -> Mapping[str, str]:
@@ -265,7 +268,7 @@ class Manifest:
         entries = {each.entry for each in self.declarations.values()}
         found: dict[str, list[str]] = {}
         for variable, each in self.declarations.items():
-            if each.entry == entry_name(variable) and each.kept_as is None and variable not in entries:
+            if each.entry == entry_name(variable) and each.foreign_entry is None and variable not in entries:
                 found.setdefault(each.entry, []).append(variable)
         return {entry: variables[0] for entry, variables in found.items() if len(variables) == 1}
 
@@ -275,7 +278,7 @@ class Manifest:
         Args:
             service: the only one, if the source names one.
         """
-        named = declaration.named_in(source)
+        named = declaration.name_in_source(source)
         names = [named] if named else [declaration.entry, self.variable_names.get(declaration.entry)]
         services = [service] if service else self.services_of(declaration.variable)
         return [Ref(each, name) for each in services for name in names if name]
@@ -300,7 +303,7 @@ class Manifest:
     @property
     def reads_team(self) -> bool:
         """Whether one of the sources is a team file."""
-        return any(said["kind"] == "team" for said in self.sources.values())
+        return any(table["kind"] == "team" for table in self.sources.values())
 
     @property
     def groups(self) -> Mapping[str, Mapping[str, Sequence[str]]]:
@@ -353,25 +356,29 @@ class Manifest:
         """The places at which files mention a declaration, weakest first."""
         return self.origin(variable, "")
 
-    def keeper(self, declaration: Declaration) -> str | None:
+    def find_writable_source(self, declaration: Declaration) -> str | None:
         """The source to which a new value goes: the first store of its chain that may be written.
 
         ``None`` for a value that is composed, that another program keeps, or whose chain has no such store.
         """
-        return next(iter(self.list_keepers(declaration)), None)
+        return next(iter(self.list_writable_sources(declaration)), None)
 
-    def list_keepers(self, declaration: Declaration) -> list[str]:
+    def list_writable_sources(self, declaration: Declaration) -> list[str]:
         """All stores of its chain that may be written, in order."""
-        if declaration.compose is not None or declaration.kept_as is not None:
+        if declaration.compose is not None or declaration.foreign_entry is not None:
             return []
         sources = {link.source: self.sources[link.source] for link in declaration.chain}
-        return [name for name, said in sources.items() if said["kind"] not in KEEP_NOTHING and not said.get("readonly")]
+        return [
+            name
+            for name, table in sources.items()
+            if table["kind"] not in READ_ONLY_KINDS and not table.get("readonly")
+        ]
 
-    def end_chain(self, declaration: Declaration, kinds: Sequence[str]) -> Manifest:
+    def truncate_chain(self, declaration: Declaration, kinds: Sequence[str]) -> Manifest:
         """A copy in which a declaration's chain ends with its first source of one of these kinds."""
         ends = (at + 1 for at, link in enumerate(declaration.chain) if self.sources[link.source]["kind"] in kinds)
-        said = {**declaration.said, "chain": declaration.said["chain"][: next(ends, None)]}
-        return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: said}})
+        table = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
+        return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: table}})
 
     def broken_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[BrokenGroup]:
         """The groups whose rule does not hold.
@@ -380,14 +387,14 @@ class Manifest:
             present: the variables that have a value.
             visible: the variables that count; without this, all.
         """
-        there = set(present)
+        present_names = set(present)
         broken = []
         for name, group in self.groups.items():
             for rule, names in group.items():
                 members = [each for each in names if visible is None or each in visible]
-                count = sum(each in there for each in members)
+                count = sum(each in present_names for each in members)
                 if members and not _RULES[rule](count, len(members)):
-                    broken.append(BrokenGroup(name, rule, members, [each for each in members if each in there]))
+                    broken.append(BrokenGroup(name, rule, members, [each for each in members if each in present_names]))
         return broken
 
 
@@ -397,7 +404,7 @@ _RULES: Final[Mapping[str, Any]] = {
     "at_most_one": lambda count, all_: count <= 1,
     "all_or_none": lambda count, all_: count in (0, all_),
 }
-_SAID: Final = {
+_RULE_LABELS: Final = {
     "exactly_one": "exactly one",
     "at_least_one": "at least one",
     "at_most_one": "at most one",

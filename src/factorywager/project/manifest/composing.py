@@ -10,13 +10,13 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from ...model.filters import KNOWN, check_length, filtered, unknown_in
+from ...model.filters import FILTER_NAMES, apply_filters, check_length, find_unknown_filter
 from ...model.named_tuple import NamedTuple
 
 _PART: Final = re.compile(r"\$\$|\$\{([A-Za-z_][A-Za-z0-9_]*)((?:\|[a-z0-9]*)*)\}|\$")
 
 
-class Input(NamedTuple):
+class TemplateInput(NamedTuple):
     """A value that a composed text needs, and the filters it passes, in order."""
 
     name: str
@@ -37,23 +37,25 @@ class ComposeError(ValueError):
         self.near = near
 
 
-def parse(text: str) -> list[str | Input]:
+def parse_composition(text: str) -> list[str | TemplateInput]:
     """The parts of a composed text.
 
     Raises:
         ComposeError: a dollar sign that is neither of the two forms, or an unknown filter.
     """
-    parts: list[str | Input] = []
+    parts: list[str | TemplateInput] = []
     at = 0
     for match in _PART.finditer(text):
         parts.append(text[at : match.start()])
         at = match.end()
         if match[1] is not None:
             filters = tuple(filter(None, match[2].split("|")))
-            unknown = unknown_in(filters)
+            unknown = find_unknown_filter(filters)
             if unknown is not None:
-                raise ComposeError(f"unknown filter {unknown!r}; the filters are {KNOWN}", match.start(), unknown)
-            parts.append(Input(match[1], filters))
+                raise ComposeError(
+                    f"unknown filter {unknown!r}; the filters are {FILTER_NAMES}", match.start(), unknown
+                )
+            parts.append(TemplateInput(match[1], filters))
         elif match[0] == "$$":
             parts.append("$")
         else:
@@ -64,10 +66,10 @@ def parse(text: str) -> list[str | Input]:
     return [part for part in parts if part]
 
 
-def inputs(text: str) -> Iterator[str]:
-    """The names of the declarations that a composed text needs; see `parse` for what it raises."""
-    for part in parse(text):
-        if isinstance(part, Input):
+def list_inputs(text: str) -> Iterator[str]:
+    """The names of the declarations that a composed text needs; see `parse_composition` for what it raises."""
+    for part in parse_composition(text):
+        if isinstance(part, TemplateInput):
             yield part.name
 
 
@@ -89,15 +91,15 @@ def sort_by_inputs(needs: Mapping[str, Iterable[str]]) -> list[str]:
     return order
 
 
-def composed(text: str, values: Mapping[str, str]) -> str:
+def compose_value(text: str, values: Mapping[str, str]) -> str:
     """The text with these values in it.
 
     Raises:
         TooLongError: the text is too long to be intended.
     """
     parts, size = [], 0
-    for part in parse(text):
-        parts.append(part if isinstance(part, str) else filtered(values[part.name], part.filters))
+    for part in parse_composition(text):
+        parts.append(part if isinstance(part, str) else apply_filters(values[part.name], part.filters))
         size += len(parts[-1])
         check_length(size)
     return "".join(parts)

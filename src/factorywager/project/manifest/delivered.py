@@ -8,23 +8,23 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...model.fields import InvalidError, field_of
+from ...model.fields import InvalidValueError, extract_field
 from .compiled import Declaration
 
 
-def is_plain(declaration: Declaration) -> bool:
+def accepts_any_text(declaration: Declaration) -> bool:
     """Whether any text is valid."""
-    return declaration.said.keys().isdisjoint(("pattern", "min_length", "max_length")) and (
+    return declaration.table.keys().isdisjoint(("pattern", "min_length", "max_length")) and (
         declaration.type == "string"
     )
 
 
-def is_whole(declaration: Declaration) -> bool:
+def is_delivered_as_stored(declaration: Declaration) -> bool:
     """Whether the value is delivered as it is stored."""
-    return declaration.said.keys().isdisjoint(("line", "field", "encoding"))
+    return declaration.table.keys().isdisjoint(("line", "field", "encoding"))
 
 
-def extracted(declaration: Declaration, stored: bytes) -> bytes:
+def extract_value(declaration: Declaration, stored: bytes) -> bytes:
     """The stored value's part, decoded.
 
     Raises:
@@ -33,16 +33,16 @@ def extracted(declaration: Declaration, stored: bytes) -> bytes:
     if declaration.line is not None:
         lines = stored.splitlines()
         if len(lines) < declaration.line:
-            raise InvalidError(f"must have at least {declaration.line} lines (line = {declaration.line})")
+            raise InvalidValueError(f"must have at least {declaration.line} lines (line = {declaration.line})")
         stored = lines[declaration.line - 1]
     if declaration.field is not None:
-        stored = field_of(stored, declaration.field)
+        stored = extract_field(stored, declaration.field)
     if declaration.encoding is not None:
-        stored = _decoded(stored, declaration.encoding)
+        stored = _decode(stored, declaration.encoding)
     return stored
 
 
-def end_in_file(value: bytes | memoryview) -> bytes:
+def get_required_newline(value: bytes | memoryview) -> bytes:
     """Return the newline that must follow a PEM key in a file; empty for any other value.
 
     OpenSSH demands it ("error in libcrypto"), and shells and prompts remove it.
@@ -51,7 +51,7 @@ def end_in_file(value: bytes | memoryview) -> bytes:
     return b"\n" if is_key else b""
 
 
-def checked(declaration: Declaration, value: bytes) -> None:
+def validate_value(declaration: Declaration, value: bytes) -> None:
     """Check a value in the form in which it is delivered.
 
     Raises:
@@ -60,39 +60,39 @@ def checked(declaration: Declaration, value: bytes) -> None:
     try:
         text = value.decode()
     except UnicodeDecodeError:
-        if declaration.file is not None and is_plain(declaration):
+        if declaration.file is not None and accepts_any_text(declaration):
             return  # a file holds any bytes
-        raise InvalidError("must be valid UTF-8") from None
+        raise InvalidValueError("must be valid UTF-8") from None
     if "\0" in text and declaration.file is None:
-        raise InvalidError("contains a NUL byte, which is not allowed in an environment variable")
-    python_value(declaration, text)
+        raise InvalidValueError("contains a NUL byte, which is not allowed in an environment variable")
+    convert_to_python(declaration, text)
 
 
-def python_value(declaration: Declaration, text: str) -> Any:
+def convert_to_python(declaration: Declaration, text: str) -> Any:
     """Convert a delivered value to Python, by the declaration's type.
 
     Raises:
-        InvalidError: as `checked`.
+        InvalidError: as `validate_value`.
     """
     size = len(text)
     if size < (declaration.min_length or 0):
-        raise InvalidError(f"must be at least {declaration.min_length} characters long, not {size}")
+        raise InvalidValueError(f"must be at least {declaration.min_length} characters long, not {size}")
     if declaration.max_length is not None and size > declaration.max_length:
-        raise InvalidError(f"must be at most {declaration.max_length} characters long, not {size}")
+        raise InvalidValueError(f"must be at most {declaration.max_length} characters long, not {size}")
     value: Any = text
     if declaration.type != "string":
-        from ..kinds.registry import read
+        from ..kinds.registry import parse_type
 
-        value = read(declaration.type).convert(text)
+        value = parse_type(declaration.type).convert(text)
     if declaration.pattern is not None:
         from ..patterns import match_pattern
 
         if not match_pattern(declaration.pattern, text):
-            raise InvalidError("does not match the `pattern` in the manifest")
+            raise InvalidValueError("does not match the `pattern` in the manifest")
     return value
 
 
-def _decoded(stored: bytes, encoding: str) -> bytes:
+def _decode(stored: bytes, encoding: str) -> bytes:
     import binascii
     from base64 import b64decode
 
@@ -104,4 +104,4 @@ def _decoded(stored: bytes, encoding: str) -> bytes:
         packed += b"=" * (-len(packed) % 4)
         return b64decode(packed, altchars=b"-_" if encoding == "base64url" else b"+/", validate=True)
     except (binascii.Error, ValueError):
-        raise InvalidError(f"must be valid {encoding} (set by `encoding` in the manifest)") from None
+        raise InvalidValueError(f"must be valid {encoding} (set by `encoding` in the manifest)") from None

@@ -10,11 +10,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ..dotenv.loaders import LOADERS, RUNNERS
-from .merging import Layer, is_imported
-from .problem import Problem, nearest
+from .merging import ManifestLayer, is_imported
+from .problem import ManifestProblem, suggest_similar
 
 
-def compile_tables(layers: Sequence[Layer], declared: Mapping[str, Any]) -> list[dict[str, Any]]:
+def compile_tables(layers: Sequence[ManifestLayer], declared: Mapping[str, Any]) -> list[dict[str, Any]]:
     """One table for each folder that has one, weakest first.
 
     A table governs the variables that its folder declares, except those that a folder below declares as its own.
@@ -36,7 +36,7 @@ def compile_tables(layers: Sequence[Layer], declared: Mapping[str, Any]) -> list
     return compiled
 
 
-def compile_members(layers: Sequence[Layer]) -> list[str]:
+def compile_members(layers: Sequence[ManifestLayer]) -> list[str]:
     """The folders of all members, absolute."""
     return [
         os.path.normpath(os.path.join(layer.directory, member))
@@ -45,7 +45,7 @@ def compile_members(layers: Sequence[Layer]) -> list[str]:
     ]
 
 
-def find_problems(layers: Sequence[Layer]) -> Iterator[Problem]:
+def find_problems(layers: Sequence[ManifestLayer]) -> Iterator[ManifestProblem]:
     """Unknown loaders, and paths that cannot be right."""
     known = [*LOADERS, *RUNNERS]
     for layer in layers:
@@ -53,14 +53,16 @@ def find_problems(layers: Sequence[Layer]) -> Iterator[Problem]:
         table = tree.values.get("dotenv", {})
         for at, name in enumerate(table.get("loaders", ())):
             if name not in known:
-                yield Problem(tree.place(("dotenv", "loaders", at)), f"unknown loader {name!r}", nearest(name, known))
+                yield ManifestProblem(
+                    tree.place(("dotenv", "loaders", at)), f"unknown loader {name!r}", suggest_similar(name, known)
+                )
         for key in ("files", "hides", "others"):
             for at, path in enumerate(table.get(key, ())):
                 if not _is_relative(path):
-                    yield Problem(tree.place(("dotenv", key, at)), "expected a path relative to the manifest")
+                    yield ManifestProblem(tree.place(("dotenv", key, at)), "expected a path relative to the manifest")
         for at, path in enumerate(tree.values.get("project", {}).get("members", ())):
             if not _is_relative(path) or os.path.normpath(path).split(os.sep)[0] in (os.curdir, os.pardir):
-                yield Problem(
+                yield ManifestProblem(
                     tree.place(("project", "members", at)), "expected a subdirectory of the manifest's directory"
                 )
 

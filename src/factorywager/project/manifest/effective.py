@@ -6,28 +6,28 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ...formats.toml_text import Path
+from ...formats.toml_text import TomlPath
 from ...model.filters import FILTERS
 from ...model.ref import entry_name
 from ...model.reference import is_reference
 from . import check, dotenv_tables, profiles
-from .compiled import DEFAULT, SCHEMA, Manifest
-from .composing import ComposeError, inputs, sort_by_inputs
-from .grammar import BUILT_IN, LEASES
-from .merging import EVERY, Layer, MergedManifest, merge
-from .problem import FilePlace, Problem, nearest
+from .compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
+from .composing import ComposeError, list_inputs, sort_by_inputs
+from .grammar import BUILT_IN_SOURCES, LEASES
+from .merging import ALL_DECLARATIONS, ManifestLayer, MergedManifest, merge_layers
+from .problem import FilePlace, ManifestProblem, suggest_similar
 
 # The values of keys that no file sets.
 _DEFAULTS: Final[Mapping[str, Any]] = {"required": True, "secret": True, "deliver": "run", "chain": ["store", "env"]}
 
-_OF_PROFILES: Final = frozenset({"chain", "deliver"})  # keys that a profile sets for all declarations
+_PROFILE_KEYS: Final = frozenset({"chain", "deliver"})  # keys that a profile sets for all declarations
 
 _REQUIRES: Final = re.compile(r">=\s*([0-9]+)(?:\.([0-9]+)(?:\.([0-9]+))?)?")
 
-_FEWEST_BITS: Final = 2048  # of an RSA key; shorter ones can be broken (NIST SP 800-131A)
+_MIN_RSA_BITS: Final = 2048  # of an RSA key; shorter ones can be broken (NIST SP 800-131A)
 
 # Keys of a source, and the kinds that use them: ignoring an `address`, say, would silently ask a different server.
-_ONLY_FOR: Final = {
+_KINDS_BY_KEY: Final = {
     "address": ("openbao",),
     "path": ("file", "lease", "openbao"),
     "auth": ("file", "lease", "openbao"),
@@ -35,28 +35,28 @@ _ONLY_FOR: Final = {
 }
 
 # The keys that each issuer's leases require.
-_NEEDED: Final = {
+_REQUIRED_LEASE_KEYS: Final = {
     "azure": ("resource",),
     "github": ("app", "account"),
     "google": ("account",),
     "kubernetes": ("account",),
 }
 
-_KEY_OF_APP: Final = 'add auth = { key = "store:github-app" } to use the secret named github-app'
-_NO_VALUE: Final = "never put secret values in the manifest"
+_APP_KEY_HINT: Final = 'add auth = { key = "store:github-app" } to use the secret named github-app'
+_NO_VALUE_HINT: Final = "never put secret values in the manifest"
 
-_LONGEST_MADE: Final = 4096  # characters or bytes of a generated value; 32 are too many to guess
+_MAX_GENERATED_LENGTH: Final = 4096  # characters or bytes of a generated value; 32 are too many to guess
 
 # Keys of one declaration that exclude each other.
-_SUGGESTIONS: Final = 20  # undeclared inputs that get a "did you mean"; each is compared with every declaration
+_MAX_SUGGESTIONS: Final = 20  # undeclared inputs that get a "did you mean"; each is compared with every declaration
 _EXCLUSIVE: Final = (("compose", "default"), ("compose", "generate"), ("compose", "name"), ("compose", "from"),
                      ("compose", "field"), ("compose", "encoding"), ("compose", "line"), ("from", "name"),
                      ("from", "generate"), ("line", "generate"))  # fmt: skip
 
 
 def compile_files(
-    layers: Sequence[Layer], named: Sequence[str], version: tuple[int, int, int]
-) -> tuple[Manifest | None, list[Problem]]:
+    layers: Sequence[ManifestLayer], named: Sequence[str], version: tuple[int, int, int]
+) -> tuple[Manifest | None, list[ManifestProblem]]:
     """The effective manifest, and every problem; it is ``None`` if one of them is an error.
 
     Args:
@@ -64,38 +64,44 @@ def compile_files(
         named: the profiles that the caller chose, weakest first; empty for the default one.
         version: this program's.
     """
-    problems = [problem for layer in layers for problem in check.problems(layer.tree)]
+    problems = [problem for layer in layers for problem in check.check_grammar(layer.tree)]
     if any(not problem.is_warning for problem in problems):
-        return None, [*_too_new(layers, version), *problems]  # an unknown key may be that of a newer version
-    known = profiles.declared(layers)
-    active = profiles.active(known, named or [DEFAULT])
-    problems += profiles.inherited(known, layers)
-    problems += _too_new(layers, version)
+        return None, [
+            *_check_required_version(layers, version),
+            *problems,
+        ]  # an unknown key may be that of a newer version
+    known = profiles.collect_profiles(layers)
+    active = profiles.list_active_profiles(known, named or [DEFAULT_PROFILE])
+    problems += profiles.check_inheritance(known, layers)
+    problems += _check_required_version(layers, version)
     problems += dotenv_tables.find_problems(layers)
-    merged, further = merge(layers, active)
+    merged, further = merge_layers(layers, active)
     problems += further
-    problems += _Whole(layers, merged, known, active).problems()
+    problems += _CrossFileChecker(layers, merged, known, active).find_problems()
     if any(not problem.is_warning for problem in problems):
         return None, problems
     for profile in active:
-        for key in _OF_PROFILES & known.get(profile, {}).keys():
-            merged.origins.setdefault((EVERY, key), []).append(_place(layers, ("profiles", profile, key)))
-    return Manifest(_document(layers, merged, known, active)), problems
+        for key in _PROFILE_KEYS & known.get(profile, {}).keys():
+            merged.origins.setdefault((ALL_DECLARATIONS, key), []).append(_locate(layers, ("profiles", profile, key)))
+    return Manifest(_build_document(layers, merged, known, active)), problems
 
 
-def _document(
-    layers: Sequence[Layer], merged: MergedManifest, known: Mapping[str, Mapping[str, Any]], active: Sequence[str]
+def _build_document(
+    layers: Sequence[ManifestLayer],
+    merged: MergedManifest,
+    known: Mapping[str, Mapping[str, Any]],
+    active: Sequence[str],
 ) -> dict[str, Any]:
     tables = merged.tables
     project = tables["project"]
-    by_profile = _by_profile(known, active)
-    of_profile: dict[str, Any] = {key: by_profile[key] for key in _OF_PROFILES & by_profile.keys()}
+    by_profile = _merge_profile_keys(known, active)
+    of_profile: dict[str, Any] = {key: by_profile[key] for key in _PROFILE_KEYS & by_profile.keys()}
     defaults: dict[str, Any] = {**_DEFAULTS, **tables["defaults"], **of_profile}
-    secrets = {name: {**defaults, **said} for name, said in tables["secrets"].items()}
-    _separate(secrets)
-    for said in secrets.values():
-        if isinstance(said["required"], list):
-            said["required"] = any(profile in said["required"] for profile in active)
+    secrets = {name: {**defaults, **table} for name, table in tables["secrets"].items()}
+    _separate_clashing_entries(secrets)
+    for table in secrets.values():
+        if isinstance(table["required"], list):
+            table["required"] = any(profile in table["required"] for profile in active)
     # omitted when empty, so that tables newer than `fw allow` do not change the digest of existing projects
     new = {
         "agents": tables["agents"],
@@ -104,7 +110,7 @@ def _document(
     }
     return {
         **{name: table for name, table in new.items() if table},
-        "schema": SCHEMA,
+        "schema": COMPILED_SCHEMA_VERSION,
         "project": project.get("name") or merged.services[-1],
         "profiles": list(active),
         "services": merged.services,
@@ -112,9 +118,9 @@ def _document(
         "prompt": by_profile.get("prompt", True),
         "reason": by_profile.get("reason") == "required",
         "secrets": secrets,
-        "sources": {**{name: {"kind": name} for name in BUILT_IN}, **tables["sources"]},
+        "sources": {**{name: {"kind": name} for name in BUILT_IN_SOURCES}, **tables["sources"]},
         "groups": tables["groups"],
-        "scopes": {name: _scope(scope, secrets) for name, scope in tables["scopes"].items()},
+        "scopes": {name: _expand_scope(scope, secrets) for name, scope in tables["scopes"].items()},
         "sync": tables["sync"],
         "commands": tables["commands"],
         "directories": merged.directories,
@@ -122,32 +128,37 @@ def _document(
     }
 
 
-def _separate(secrets: Mapping[str, dict[str, Any]]) -> None:
+def _separate_clashing_entries(secrets: Mapping[str, dict[str, Any]]) -> None:
     """Give a variable an entry of its own if its usual entry belongs to an earlier one: ``DB_URL`` after ``db_url``."""
     taken: set[str] = set()
-    for name, said in secrets.items():
-        if "name" not in said:
+    for name, table in secrets.items():
+        if "name" not in table:
             if (entry := entry_name(name)) in taken:
-                said["name"] = name
+                table["name"] = name
             taken.add(entry)
 
 
-def _by_profile(known: Mapping[str, Mapping[str, Any]], active: Sequence[str]) -> dict[str, Any]:
-    said: dict[str, Any] = {}
+def _merge_profile_keys(known: Mapping[str, Mapping[str, Any]], active: Sequence[str]) -> dict[str, Any]:
+    table: dict[str, Any] = {}
     for profile in active:
-        said.update(known.get(profile, {}))
-    return said
+        table.update(known.get(profile, {}))
+    return table
 
 
-def _scope(scope: Any, secrets: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def _expand_scope(scope: Any, secrets: Mapping[str, Mapping[str, Any]]) -> list[str]:
     if isinstance(scope, list):
         return scope
     tags = set(scope.get("tags", ()))
-    chosen = {*scope.get("include", ()), *(name for name, said in secrets.items() if tags & set(said.get("tags", ())))}
+    chosen = {
+        *scope.get("include", ()),
+        *(name for name, table in secrets.items() if tags & set(table.get("tags", ()))),
+    }
     return [name for name in secrets if name in chosen and name not in scope.get("exclude", ())]
 
 
-def _too_new(layers: Sequence[Layer], version: tuple[int, int, int]) -> Iterator[Problem]:
+def _check_required_version(
+    layers: Sequence[ManifestLayer], version: tuple[int, int, int]
+) -> Iterator[ManifestProblem]:
     for layer in layers:
         project = layer.tree.values.get("project")
         text = project.get("requires") if isinstance(project, Mapping) else None
@@ -155,20 +166,20 @@ def _too_new(layers: Sequence[Layer], version: tuple[int, int, int]) -> Iterator
             place = layer.tree.place(("project", "requires"))
             match = _REQUIRES.fullmatch(text)
             if match is None:
-                yield Problem(place, 'requires must be a minimum version, such as ">=1.4"')
+                yield ManifestProblem(place, 'requires must be a minimum version, such as ">=1.4"')
             elif tuple(int(part or 0) for part in match.groups()) > version:
                 has = ".".join(map(str, version))
-                yield Problem(
+                yield ManifestProblem(
                     place, f"this project requires FactoryWager {text}, but {has} is installed", "upgrade FactoryWager"
                 )
 
 
-class _Whole:
+class _CrossFileChecker:
     """The checks that need all files together."""
 
     def __init__(
         self,
-        layers: Sequence[Layer],
+        layers: Sequence[ManifestLayer],
         merged: MergedManifest,
         known: Mapping[str, Mapping[str, Any]],
         active: Sequence[str],
@@ -180,146 +191,155 @@ class _Whole:
         self._undeclared = 0
         self._profiles = known
         self._active = active
-        self._sources = {*BUILT_IN, *merged.tables["sources"]}
+        self._sources = {*BUILT_IN_SOURCES, *merged.tables["sources"]}
 
-    def problems(self) -> Iterator[Problem]:
+    def find_problems(self) -> Iterator[ManifestProblem]:
         if not (self._tables["project"].get("name") or self._tables["project"].get("service")):
             where = next((layer.tree for layer in reversed(self._layers) if layer.role == "project"), None)
-            yield Problem(
+            yield ManifestProblem(
                 FilePlace(where.file if where else "factorywager.toml"), "[project] is missing the key 'name'"
             )
-        yield from self._chains()
-        for name, said in self._secrets.items():
-            yield from self._declaration(name, said)
-        yield from self._circles()
+        yield from self._check_chains()
+        for name, table in self._secrets.items():
+            yield from self._check_declaration(name, table)
+        yield from self._check_cycles()
         for name, group in self._tables["groups"].items():
             for rule, members in group.items():
-                yield from self._all_declared(("groups", name, rule), members)
+                yield from self._check_declared(("groups", name, rule), members)
         for name, scope in self._tables["scopes"].items():
             if isinstance(scope, list):
-                yield from self._all_declared(("scopes", name), scope)
+                yield from self._check_declared(("scopes", name), scope)
             else:
                 for key in ("include", "exclude"):
-                    yield from self._all_declared(("scopes", name, key), scope.get(key, ()))
-        yield from self._all_declared(("agents", "give"), self._tables["agents"].get("give", ()))
+                    yield from self._check_declared(("scopes", name, key), scope.get(key, ()))
+        yield from self._check_declared(("agents", "give"), self._tables["agents"].get("give", ()))
         for name, command in self._tables["commands"].items():
-            yield from self._command(name, command)
-        for name, pairing in self._tables["sync"].items():
-            if "store" not in pairing:
-                yield Problem(self._place(("sync", name)), f"[sync.{name}] is missing the key 'store'")
+            yield from self._check_command(name, command)
+        for name, remote in self._tables["sync"].items():
+            if "store" not in remote:
+                yield ManifestProblem(self._locate_path(("sync", name)), f"[sync.{name}] is missing the key 'store'")
         for name, source in self._tables["sources"].items():
-            yield from self._source(name, source)
+            yield from self._check_source(name, source)
 
-    def _source(self, name: str, source: Mapping[str, Any]) -> Iterator[Problem]:
-        if name in BUILT_IN and source.get("kind", name) != name:
-            yield Problem(
-                self._place(("sources", name, "kind")), f"source {name} is built in, so its kind must be {name}"
+    def _check_source(self, name: str, source: Mapping[str, Any]) -> Iterator[ManifestProblem]:
+        if name in BUILT_IN_SOURCES and source.get("kind", name) != name:
+            yield ManifestProblem(
+                self._locate_path(("sources", name, "kind")), f"source {name} is built in, so its kind must be {name}"
             )
-        elif "kind" not in source and name not in BUILT_IN:
-            yield Problem(self._place(("sources", name)), f"[sources.{name}] is missing the key 'kind'")
+        elif "kind" not in source and name not in BUILT_IN_SOURCES:
+            yield ManifestProblem(self._locate_path(("sources", name)), f"[sources.{name}] is missing the key 'kind'")
         elif source.get("kind") == "lease":
-            yield from self._lease(name, source)
+            yield from self._check_lease(name, source)
         elif "max_age" in source and not (source.get("kind") in ("file", "command") or source.get("readonly")):
             what = f"max_age requires readonly = true on source {name}"
-            yield Problem(self._place(("sources", name, "max_age")), what)
-        for key, kinds in _ONLY_FOR.items():
+            yield ManifestProblem(self._locate_path(("sources", name, "max_age")), what)
+        for key, kinds in _KINDS_BY_KEY.items():
             if key in source and source.get("kind", name) not in kinds:
                 what = f"{key} has no effect on source {name}; it applies only to sources of kind {' or '.join(kinds)}"
-                yield Problem(self._place(("sources", name, key)), what)
+                yield ManifestProblem(self._locate_path(("sources", name, key)), what)
         for key, text in source.get("auth", {}).items():
-            yield from self._credential(("sources", name, "auth", key), text)
+            yield from self._check_credential(("sources", name, "auth", key), text)
 
-    def _lease(self, name: str, source: Mapping[str, Any]) -> Iterator[Problem]:
-        place = self._place(("sources", name))
+    def _check_lease(self, name: str, source: Mapping[str, Any]) -> Iterator[ManifestProblem]:
+        place = self._locate_path(("sources", name))
         issuers = ("path", "command", *LEASES)
         named = [each for each in issuers if each in source]
         if len(named) != 1:
-            yield Problem(
+            yield ManifestProblem(
                 place, f"lease {name} must have exactly one of the keys {', '.join(issuers[:-1])} or {issuers[-1]}"
             )
-        elif missing := [key for key in _NEEDED.get(named[0], ()) if key not in source[named[0]]]:
-            yield Problem(place, f"lease {name} is missing the key '{named[0]}.{missing[0]}'")
+        elif missing := [key for key in _REQUIRED_LEASE_KEYS.get(named[0], ()) if key not in source[named[0]]]:
+            yield ManifestProblem(place, f"lease {name} is missing the key '{named[0]}.{missing[0]}'")
         elif named[0] == "github" and "key" not in source.get("auth", {}):
-            yield Problem(place, f"lease {name} needs the GitHub App's private key", _KEY_OF_APP)
+            yield ManifestProblem(place, f"lease {name} needs the GitHub App's private key", _APP_KEY_HINT)
         if "max_age" in source:
-            yield Problem(
-                self._place(("sources", name, "max_age")),
+            yield ManifestProblem(
+                self._locate_path(("sources", name, "max_age")),
                 f"lease {name} cannot have max_age, because leases are never cached",
             )
 
-    def _credential(self, path: Path, text: object) -> Iterator[Problem]:
+    def _check_credential(self, path: TomlPath, text: object) -> Iterator[ManifestProblem]:
         """Check that a source's credential comes from a source that needs none itself, to rule out cycles."""
         if isinstance(text, str) and is_reference(text):
             return
         source, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")
         if not colon:
-            yield Problem(self._place(path), f"{path[-1]} must be SOURCE:NAME or an fw:// reference", _NO_VALUE)
+            yield ManifestProblem(
+                self._locate_path(path), f"{path[-1]} must be SOURCE:NAME or an fw:// reference", _NO_VALUE_HINT
+            )
         elif source not in self._sources:
-            yield Problem(self._place(path), f"unknown source {source!r}", nearest(source, self._sources))
+            yield ManifestProblem(
+                self._locate_path(path), f"unknown source {source!r}", suggest_similar(source, self._sources)
+            )
         elif self._tables["sources"].get(source, {}).get("kind", source) in ("file", "command", "prompt", "lease"):
-            yield Problem(
-                self._place(path), f"{path[-1]} cannot come from source {source}; use a store or the environment"
+            yield ManifestProblem(
+                self._locate_path(path), f"{path[-1]} cannot come from source {source}; use a store or the environment"
             )
         elif "auth" in self._tables["sources"].get(source, {}):
-            yield Problem(
-                self._place(path), f"{path[-1]} cannot come from source {source}, which needs credentials itself"
+            yield ManifestProblem(
+                self._locate_path(path), f"{path[-1]} cannot come from source {source}, which needs credentials itself"
             )
 
-    def _declaration(self, name: str, said: Mapping[str, Any]) -> Iterator[Problem]:
+    def _check_declaration(self, name: str, table: Mapping[str, Any]) -> Iterator[ManifestProblem]:
         for one, other in _EXCLUSIVE:
-            if one in said and other in said:
-                yield Problem(self._said(name, other), f"{name} cannot have both {one} and {other}")
-        if "compose" in said:
-            yield from self._compose(name, said["compose"])
-        if isinstance(said.get("required"), list):
-            yield from self._profiles_known(self._said(name, "required"), said["required"])
-        if "generate" in said:
-            generate = said["generate"]
-            yield from self._profiles_known(self._said(name, "generate"), generate.get("in", ()))
+            if one in table and other in table:
+                yield ManifestProblem(self._locate_key(name, other), f"{name} cannot have both {one} and {other}")
+        if "compose" in table:
+            yield from self._check_compose(name, table["compose"])
+        if isinstance(table.get("required"), list):
+            yield from self._check_profiles(self._locate_key(name, "required"), table["required"])
+        if "generate" in table:
+            generate = table["generate"]
+            yield from self._check_profiles(self._locate_key(name, "generate"), generate.get("in", ()))
             if "kind" not in generate:
-                yield Problem(self._said(name, "generate"), f"{name}: generate is missing the key 'kind'")
+                yield ManifestProblem(self._locate_key(name, "generate"), f"{name}: generate is missing the key 'kind'")
             elif (generate["kind"] == "command") != ("command" in generate):
-                yield Problem(
-                    self._said(name, "generate"),
+                yield ManifestProblem(
+                    self._locate_key(name, "generate"),
                     f'{name}: generate.command and generate.kind = "command" must be used together',
                 )
-            if not 1 <= generate.get("length", 1) <= _LONGEST_MADE:
-                yield Problem(
-                    self._said(name, "generate"), f"{name}: generate.length must be between 1 and {_LONGEST_MADE:,}"
+            if not 1 <= generate.get("length", 1) <= _MAX_GENERATED_LENGTH:
+                yield ManifestProblem(
+                    self._locate_key(name, "generate"),
+                    f"{name}: generate.length must be between 1 and {_MAX_GENERATED_LENGTH:,}",
                 )
-            elif generate.get("kind") == "rsa" and generate.get("length", _FEWEST_BITS) < _FEWEST_BITS:
-                yield Problem(
-                    self._said(name, "generate"), f"{name}: an RSA key must have at least {_FEWEST_BITS:,} bits"
+            elif generate.get("kind") == "rsa" and generate.get("length", _MIN_RSA_BITS) < _MIN_RSA_BITS:
+                yield ManifestProblem(
+                    self._locate_key(name, "generate"), f"{name}: an RSA key must have at least {_MIN_RSA_BITS:,} bits"
                 )
-        if said.get("line", 1) < 1:
-            yield Problem(self._said(name, "line"), f"{name}: line must be 1 or greater")
-        pointer = said.get("field")
+        if table.get("line", 1) < 1:
+            yield ManifestProblem(self._locate_key(name, "line"), f"{name}: line must be 1 or greater")
+        pointer = table.get("field")
         if pointer is not None and not re.fullmatch(r"(?:/(?:[^~/]|~[01])*)*", pointer):
-            yield Problem(self._said(name, "field"), f"{name}: field must be a JSON pointer", "for example, /prod/key")
-        least, most = said.get("min_length"), said.get("max_length")
+            yield ManifestProblem(
+                self._locate_key(name, "field"), f"{name}: field must be a JSON pointer", "for example, /prod/key"
+            )
+        least, most = table.get("min_length"), table.get("max_length")
         if least is not None and most is not None and least > most:
-            yield Problem(self._said(name, "max_length"), f"{name}: max_length must not be less than min_length")
+            yield ManifestProblem(
+                self._locate_key(name, "max_length"), f"{name}: max_length must not be less than min_length"
+            )
 
-    def _compose(self, name: str, text: str) -> Iterator[Problem]:
-        place = self._said(name, "compose")
+    def _check_compose(self, name: str, text: str) -> Iterator[ManifestProblem]:
+        place = self._locate_key(name, "compose")
         try:
-            needed = list(inputs(text))
+            needed = list(list_inputs(text))
         except ComposeError as error:
-            hint = nearest(error.near, FILTERS) if error.near else None
-            yield Problem(place, f"{name}: invalid compose template at character {error.at + 1}: {error}", hint)
+            hint = suggest_similar(error.near, FILTERS) if error.near else None
+            yield ManifestProblem(place, f"{name}: invalid compose template at character {error.at + 1}: {error}", hint)
             return
         for one in needed:
             if one not in self._secrets:
                 self._undeclared += 1
-                hint = nearest(one, self._secrets) if self._undeclared <= _SUGGESTIONS else None
-                yield Problem(place, f"{name}: compose refers to {one}, which is not declared", hint)
+                hint = suggest_similar(one, self._secrets) if self._undeclared <= _MAX_SUGGESTIONS else None
+                yield ManifestProblem(place, f"{name}: compose refers to {one}, which is not declared", hint)
 
-    def _circles(self) -> Iterator[Problem]:
+    def _check_cycles(self) -> Iterator[ManifestProblem]:
         """Composed values that need each other; iterative, as a chain of them may be long."""
         needs: dict[str, list[str]] = {}
-        for name, said in self._secrets.items():
+        for name, table in self._secrets.items():
             try:
-                needs[name] = [one for one in inputs(said.get("compose", "")) if one in self._secrets]
+                needs[name] = [one for one in list_inputs(table.get("compose", "")) if one in self._secrets]
             except ComposeError:
                 needs[name] = []  # reported already
         unsorted = needs.keys() - set(sort_by_inputs(needs))
@@ -327,54 +347,60 @@ class _Whole:
             through = sorted(unsorted.intersection(needed))
             if through:
                 message = f"{name}: compose has a circular reference through {' and '.join(through)}"
-                yield Problem(self._said(name, "compose"), message)
+                yield ManifestProblem(self._locate_key(name, "compose"), message)
 
-    def _chains(self) -> Iterator[Problem]:
+    def _check_chains(self) -> Iterator[ManifestProblem]:
         chains: list[tuple[FilePlace, Any]] = [
-            (self._said(name, "chain"), said["chain"]) for name, said in self._secrets.items() if "chain" in said
+            (self._locate_key(name, "chain"), table["chain"])
+            for name, table in self._secrets.items()
+            if "chain" in table
         ]
         if "chain" in self._tables["defaults"]:
-            chains.append((self._place(("defaults", "chain")), self._tables["defaults"]["chain"]))
+            chains.append((self._locate_path(("defaults", "chain")), self._tables["defaults"]["chain"]))
         chains += [
-            (self._place(("profiles", name, "chain")), said["chain"])
-            for name, said in self._profiles.items()
-            if "chain" in said
+            (self._locate_path(("profiles", name, "chain")), table["chain"])
+            for name, table in self._profiles.items()
+            if "chain" in table
         ]
         for place, chain in chains:
             for link in chain:
                 source = link if isinstance(link, str) else link["source"]
                 if source not in self._sources:
-                    yield Problem(place, f"unknown source {source!r}", nearest(source, self._sources))
+                    yield ManifestProblem(place, f"unknown source {source!r}", suggest_similar(source, self._sources))
 
-    def _command(self, name: str, command: Mapping[str, Any]) -> Iterator[Problem]:
+    def _check_command(self, name: str, command: Mapping[str, Any]) -> Iterator[ManifestProblem]:
         if not command.get("run"):
-            yield Problem(self._place(("commands", name)), f"[commands.{name}] needs a command in the key 'run'")
+            yield ManifestProblem(
+                self._locate_path(("commands", name)), f"[commands.{name}] needs a command in the key 'run'"
+            )
         scope = command.get("scope")
         if scope is not None and scope not in self._tables["scopes"]:
-            place = self._place(("commands", name, "scope"))
-            yield Problem(place, f"unknown scope {scope!r}", nearest(scope, self._tables["scopes"]))
+            place = self._locate_path(("commands", name, "scope"))
+            yield ManifestProblem(place, f"unknown scope {scope!r}", suggest_similar(scope, self._tables["scopes"]))
         if "profile" in command:
-            yield from self._profiles_known(self._place(("commands", name, "profile")), [command["profile"]])
+            yield from self._check_profiles(self._locate_path(("commands", name, "profile")), [command["profile"]])
 
-    def _profiles_known(self, place: FilePlace, names: Sequence[str]) -> Iterator[Problem]:
+    def _check_profiles(self, place: FilePlace, names: Sequence[str]) -> Iterator[ManifestProblem]:
         for name in names:
             if name not in self._profiles:
-                yield Problem(place, f"unknown profile {name!r}", nearest(name, self._profiles))
+                yield ManifestProblem(place, f"unknown profile {name!r}", suggest_similar(name, self._profiles))
 
-    def _all_declared(self, path: Path, names: Sequence[str]) -> Iterator[Problem]:
+    def _check_declared(self, path: TomlPath, names: Sequence[str]) -> Iterator[ManifestProblem]:
         for name in names:
             if name not in self._secrets:
-                yield Problem(self._place(path), f"{name} is not declared", nearest(name, self._secrets))
+                yield ManifestProblem(
+                    self._locate_path(path), f"{name} is not declared", suggest_similar(name, self._secrets)
+                )
 
-    def _said(self, name: str, key: str) -> FilePlace:
+    def _locate_key(self, name: str, key: str) -> FilePlace:
         places = self._merged.origins.get((name, key))
-        return places[-1] if places else self._place(("secrets", name))
+        return places[-1] if places else self._locate_path(("secrets", name))
 
-    def _place(self, path: Path) -> FilePlace:
-        return _place(self._layers, path)
+    def _locate_path(self, path: TomlPath) -> FilePlace:
+        return _locate(self._layers, path)
 
 
-def _place(layers: Sequence[Layer], path: Path) -> FilePlace:
+def _locate(layers: Sequence[ManifestLayer], path: TomlPath) -> FilePlace:
     """The place where the strongest file sets this, or the nearest table above it."""
     for size in range(len(path), 0, -1):
         for layer in reversed(layers):

@@ -8,7 +8,7 @@ from typing import Final, Literal, TypeAlias
 from ...model.named_tuple import NamedTuple
 from .compiled import DELIVERIES
 
-Shape: TypeAlias = Literal[
+KeyShape: TypeAlias = Literal[
     "text",
     "texts",  # a list
     "integer",
@@ -19,9 +19,9 @@ Shape: TypeAlias = Literal[
     "mode",  # `0400`
     "pattern",  # a regular expression
     "type",  # see `kinds.registry`
-    "chain",  # sources' names, or tables of `LINK`
+    "chain",  # sources' names, or tables of `CHAIN_ITEM`
     "required",  # a boolean, or the profiles in which it is
-    "requests",  # see `requests.parse`
+    "requests",  # see `requests.parse_request_rule`
     "hosts",  # see `requests.parse_host`
     "table",
     "any",
@@ -40,7 +40,7 @@ class ManifestKey(NamedTuple):
         is_open: whether its value may have further keys.
     """
 
-    shape: Shape
+    shape: KeyShape
     summary: str
     choices: Sequence[str] = ()
     table: Mapping[str, ManifestKey] | None = None
@@ -50,7 +50,7 @@ class ManifestKey(NamedTuple):
 
 ENCODINGS: Final = ("base64", "base64url", "hex")
 
-LINK: Final = {
+CHAIN_ITEM: Final = {
     "source": ManifestKey("text", "name of the source"),
     "name": ManifestKey("text", "name of the secret or environment variable in that source, if it differs"),
     "on_failure": ManifestKey(
@@ -77,7 +77,7 @@ ROTATE: Final = {
     ),
 }
 
-AS: Final = {
+AS_FILE: Final = {
     "file": ManifestKey("text", "name of the file"),
     "mode": ManifestKey("mode", "permissions of the file (default: 0400)"),
     "variable": ManifestKey("name", "variable that is set to the file's path (default: the declared variable)"),
@@ -111,7 +111,7 @@ SECRET: Final = {
     "chain": ManifestKey("chain", "sources to search, in order"),
     "deliver": ManifestKey("text", "how the value may be passed to commands", tuple(DELIVERIES)),
     "requests": ManifestKey("requests", "requests to which the broker (`fw run --broker`) may add the value"),
-    "as": ManifestKey("table", "pass the value in a temporary file instead of an environment variable", table=AS),
+    "as": ManifestKey("table", "pass the value in a temporary file instead of an environment variable", table=AS_FILE),
     "encoding": ManifestKey("text", "encoding to decode the stored value from", ENCODINGS),
     "line": ManifestKey("integer", "use only this line of the stored value, starting at 1"),
     "field": ManifestKey("text", "use only this field of a stored JSON or INI document, as a JSON pointer (RFC 6901)"),
@@ -329,9 +329,9 @@ ROOT: Final = {
     ),
 }
 
-LOCAL: Final = frozenset(
+LOCAL_KEYS: Final = frozenset(
     {"chain", "default", "deliver", "requests", "name", "docs", "about"}
 )  # what factorywager.local.toml may change
-USER: Final = frozenset({"sources", "defaults"})  # the tables of a user's own file
+USER_TABLES: Final = frozenset({"sources", "defaults"})  # the tables of a user's own file
 
-BUILT_IN: Final = ("store", "env", "prompt")  # sources that need no declaration
+BUILT_IN_SOURCES: Final = ("store", "env", "prompt")  # sources that need no declaration

@@ -9,23 +9,23 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 
-from ...formats.toml_text import Path
+from ...formats.toml_text import TomlPath
 from ...model.named_tuple import NamedTuple
-from .grammar import LOCAL, SECRET, USER
-from .problem import FilePlace, Problem
+from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
+from .problem import FilePlace, ManifestProblem
 from .tree import ValueTree
 
-Role: TypeAlias = Literal["user", "project", "local"]
+LayerRole: TypeAlias = Literal["user", "project", "local"]
 
-DECLARED: Final = ""  # stands for a key: where a declaration itself begins
-EVERY: Final = ""  # stands for a declaration: the defaults of all
+DECLARATION_START: Final = ""  # stands for a key: where a declaration itself begins
+ALL_DECLARATIONS: Final = ""  # stands for a declaration: the defaults of all
 
-_OF_ONE_IMPORT: Final = ("name", "expand", "required")  # keys that an app does not inherit for its own secret
+_UNINHERITED_KEYS: Final = ("name", "expand", "required")  # keys that an app does not inherit for its own secret
 
-_FILES: Final[Mapping[Role, str]] = {"user": "your user-level manifest", "local": "a local file"}
+_FILES: Final[Mapping[LayerRole, str]] = {"user": "your user-level manifest", "local": "a local file"}
 
 
-class Layer(NamedTuple):
+class ManifestLayer(NamedTuple):
     """One manifest file, and what it may change.
 
     Attributes:
@@ -34,7 +34,7 @@ class Layer(NamedTuple):
     """
 
     tree: ValueTree
-    role: Role = "project"
+    role: LayerRole = "project"
     directory: str = ""
 
 
@@ -43,7 +43,8 @@ class MergedManifest(NamedTuple):
 
     Attributes:
         tables: the top-level tables, each by name; of ``secrets`` without ``profile``.
-        origins: the places that set each key of a secret, weakest first; the last one won.  `DECLARED` is the secret's.
+        origins: the places that set each key of a secret, weakest first; the last one won.  `DECLARATION_START` is the
+            secret's.
         services: those of the projects that the files name, weakest first: that of a repository, then that of one part.
         homes: how many of them are there when a secret is first declared, or declared as a part's ``own``; the last of
             these is its project's.
@@ -56,7 +57,7 @@ class MergedManifest(NamedTuple):
     services: list[str]
     homes: dict[str, int]
 
-    def enter(self, project: Mapping[str, Any]) -> None:
+    def add_service(self, project: Mapping[str, Any]) -> None:
         """Note the service of the project that a file names, or a new one for the project above."""
         service = project.get("service") or project.get("name")
         if service and service not in self.services:
@@ -65,7 +66,9 @@ class MergedManifest(NamedTuple):
             self.services.append(service)
 
 
-def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManifest, list[Problem]]:
+def merge_layers(
+    layers: Sequence[ManifestLayer], profiles: Sequence[str]
+) -> tuple[MergedManifest, list[ManifestProblem]]:
     """One table for each thing that is declared, and the problems of keys that a file may not set.
 
     Args:
@@ -88,11 +91,11 @@ def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManif
         )
     }
     merged = MergedManifest(tables, {}, {}, [], {})
-    problems: list[Problem] = []
+    problems: list[ManifestProblem] = []
     for layer in layers:
-        problems += _forbidden(layer)
+        problems += _check_user_tables(layer)
         for name, table in layer.tree.values.items():
-            if name in ("secrets", "dotenv") or (layer.role == "user" and name not in USER):
+            if name in ("secrets", "dotenv") or (layer.role == "user" and name not in USER_TABLES):
                 continue
             if name == "project" and "name" in table:
                 tables[name].pop("service", None)  # it followed from the name above
@@ -100,7 +103,7 @@ def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManif
                 tables[name].update(table)
                 if name == "defaults":
                     for key in table:
-                        merged.origins.setdefault((EVERY, key), []).append(layer.tree.place((name, key)))
+                        merged.origins.setdefault((ALL_DECLARATIONS, key), []).append(layer.tree.place((name, key)))
             else:
                 for inner, value in table.items():
                     tables[name].setdefault(inner, {})
@@ -108,51 +111,51 @@ def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManif
                     if name == "sources" and not value.keys().isdisjoint(("path", "command")):
                         merged.directories[f"sources.{inner}"] = layer.directory
                     tables[name][inner] = {**before, **value} if isinstance(value, Mapping) else value
-        merged.enter(layer.tree.values.get("project", {}))
+        merged.add_service(layer.tree.values.get("project", {}))
         if layer.role != "user":
             for secret, table in layer.tree.values.get("secrets", {}).items():
-                problems += _declare(merged, layer, secret, table, profiles)
+                problems += _merge_declaration(merged, layer, secret, table, profiles)
     return merged, problems
 
 
-def is_imported(layer: Layer, name: str) -> bool:
+def is_imported(layer: ManifestLayer, name: str) -> bool:
     """Whether a file's ``[dotenv]`` table applies to one of its declarations.  That value is the folder's own."""
     table = layer.tree.values.get("dotenv")
     return table is not None and ("variables" not in table or name in table["variables"])
 
 
-def _forbidden(layer: Layer) -> Iterator[Problem]:
+def _check_user_tables(layer: ManifestLayer) -> Iterator[ManifestProblem]:
     if layer.role == "user":
         for name in layer.tree.values:
-            if name not in USER:
-                yield Problem(
+            if name not in USER_TABLES:
+                yield ManifestProblem(
                     layer.tree.place((name,)),
                     f"[{name}] is not allowed in {_FILES['user']}",
-                    f"only {' and '.join(f'[{each}]' for each in sorted(USER))} are allowed",
+                    f"only {' and '.join(f'[{each}]' for each in sorted(USER_TABLES))} are allowed",
                 )
 
 
-def _declare(
-    merged: MergedManifest, layer: Layer, name: str, table: Mapping[str, Any], profiles: Sequence[str]
-) -> Iterator[Problem]:
+def _merge_declaration(
+    merged: MergedManifest, layer: ManifestLayer, name: str, table: Mapping[str, Any], profiles: Sequence[str]
+) -> Iterator[ManifestProblem]:
     secrets = merged.tables["secrets"]
-    merged.origins.setdefault((name, DECLARED), []).append(layer.tree.place(("secrets", name)))
+    merged.origins.setdefault((name, DECLARATION_START), []).append(layer.tree.place(("secrets", name)))
     here = len(merged.services) or 1
     if is_imported(layer, name) and merged.homes.get(name, here) != here:
-        for key in _OF_ONE_IMPORT:
+        for key in _UNINHERITED_KEYS:
             secrets.get(name, {}).pop(key, None)
     merged.homes[name] = here if table.get("own") or is_imported(layer, name) else merged.homes.get(name, here)
-    said: list[tuple[Path, Mapping[str, Any]]] = [
+    tables_in_order: list[tuple[TomlPath, Mapping[str, Any]]] = [
         ((), {key: value for key, value in table.items() if key != "profile"})
     ]
-    said += [(("profile", profile), table.get("profile", {}).get(profile, {})) for profile in profiles]
-    for below, keys in said:
+    tables_in_order += [(("profile", profile), table.get("profile", {}).get(profile, {})) for profile in profiles]
+    for below, keys in tables_in_order:
         for key, value in keys.items():
-            path: Path = ("secrets", name, *below, key)
+            path: TomlPath = ("secrets", name, *below, key)
             if layer.role == "local" and name in secrets:
-                complaint = _weakens(secrets[name], key, value)
-                if complaint is not None:
-                    yield Problem(layer.tree.place(path), f"a local manifest {complaint} {name}", _LOCAL_HINT)
+                message = _check_local_override(secrets[name], key, value)
+                if message is not None:
+                    yield ManifestProblem(layer.tree.place(path), f"a local manifest {message} {name}", _LOCAL_HINT)
                     continue
             secrets.setdefault(name, {})[key] = value
             merged.origins.setdefault((name, key), []).append(layer.tree.place(path))
@@ -160,18 +163,18 @@ def _declare(
                 merged.directories[f"secrets.{name}"] = layer.directory
     if secrets.setdefault(name, {}).get("absent"):
         del secrets[name]
-        for key in (DECLARED, *SECRET):
+        for key in (DECLARATION_START, *SECRET):
             merged.origins.pop((name, key), None)
 
 
-_LOCAL_HINT: Final = f"it can only change {', '.join(sorted(LOCAL))}, and remove optional variables"
+_LOCAL_HINT: Final = f"it can only change {', '.join(sorted(LOCAL_KEYS))}, and remove optional variables"
 
 
-def _weakens(secret: Mapping[str, Any], key: str, value: object) -> str | None:
+def _check_local_override(secret: Mapping[str, Any], key: str, value: object) -> str | None:
     """Return why a local manifest may not set this key; it may adapt a project, but not weaken it."""
     if key == "absent":
         return None if secret.get("required") is False else "cannot remove the required variable"
-    if key not in LOCAL:
+    if key not in LOCAL_KEYS:
         return f"cannot change {key!r} for"
     strict = secret.get("deliver")
     if key == "deliver" and strict in ("broker", "never") and value not in (strict, "never"):

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
 
 
-class Due(NamedTuple):
+class DueDate(NamedTuple):
     """One date of a policy.
 
     Attributes:
@@ -27,7 +27,7 @@ class Due(NamedTuple):
     at: datetime
     why: str
 
-    def said(self, now: datetime) -> str:
+    def describe(self, now: datetime) -> str:
         """A clause for messages: ``is due for rotation on 2026-11-30 (rotate_after; last changed on 2026-09-01)``."""
         is_due = "has been due for rotation since" if self.at <= now else "is due for rotation on"
         return f"{is_due} {self.at:%Y-%m-%d} ({self.what}; {self.why})"
@@ -35,10 +35,10 @@ class Due(NamedTuple):
 
 def has_policy(declaration: Declaration) -> bool:
     """Whether the declaration sets a date or an age at which its value is due."""
-    return not declaration.said.keys().isdisjoint(("rotate_after", "before_expiry", "expires"))
+    return not declaration.table.keys().isdisjoint(("rotate_after", "before_expiry", "expires"))
 
 
-def due(declaration: Declaration, modified: datetime | None, expires: datetime | None) -> Due | None:
+def compute_due_date(declaration: Declaration, modified: datetime | None, expires: datetime | None) -> DueDate | None:
     """The first date at which the value is due; ``None`` if there is none, or no date to count from.
 
     Args:
@@ -49,18 +49,22 @@ def due(declaration: Declaration, modified: datetime | None, expires: datetime |
     dates = []
     if declaration.rotate_after is not None and modified is not None:
         dates.append(
-            Due("rotate_after", modified + span(declaration.rotate_after), f"last changed on {modified:%Y-%m-%d}")
+            DueDate(
+                "rotate_after",
+                modified + parse_duration(declaration.rotate_after),
+                f"last changed on {modified:%Y-%m-%d}",
+            )
         )
     if expires is None and declaration.expires is not None:
         expires = datetime.fromisoformat(declaration.expires).replace(tzinfo=UTC)
     if expires is not None:
         before = declaration.before_expiry
-        at = expires if before is None else expires - span(before)
-        dates.append(Due("expires" if before is None else "before_expiry", at, f"expiry date {expires:%Y-%m-%d}"))
+        at = expires if before is None else expires - parse_duration(before)
+        dates.append(DueDate("expires" if before is None else "before_expiry", at, f"expiry date {expires:%Y-%m-%d}"))
     return min(dates, key=lambda each: each.at, default=None)
 
 
-def is_within(window: str, now: datetime) -> bool:
+def is_within_window(window: str, now: datetime) -> bool:
     """Whether a time of day is within a window such as ``22:00-05:30``, which may go past midnight.
 
     Raises:
@@ -76,20 +80,20 @@ def is_within(window: str, now: datetime) -> bool:
     return first <= at < last if first <= last else not last <= at < first
 
 
-def seconds(text: str) -> int:
+def parse_seconds(text: str) -> int:
     """Parse a duration that the user gave, and return it in seconds.
 
     Raises:
         ArgumentValueError: the text is not a duration.
     """
-    from .check import SPAN
+    from .check import DURATION_PATTERN
 
-    if not SPAN.fullmatch(text):
+    if not DURATION_PATTERN.fullmatch(text):
         raise ArgumentValueError("expected a duration such as 15m, 12h or 90d")
-    return int(span(text).total_seconds())
+    return int(parse_duration(text).total_seconds())
 
 
-def span(text: str) -> timedelta:
+def parse_duration(text: str) -> timedelta:
     """Parse a duration that the grammar has already checked, such as ``90d``."""
     from datetime import timedelta
 

@@ -23,7 +23,7 @@ class FilePlace(NamedTuple):
         return f"{self.file}:{self.line}:{self.column}"
 
 
-class Problem(NamedTuple):
+class ManifestProblem(NamedTuple):
     """One mistake.
 
     Attributes:
@@ -41,7 +41,7 @@ class Problem(NamedTuple):
         return f"{self.place}: {self.message}" + (f" ({self.hint})" if self.hint else "")
 
 
-def nearest(name: str, known: Iterable[str]) -> str | None:
+def suggest_similar(name: str, known: Iterable[str]) -> str | None:
     """The hint for an unknown name: the known one that was probably meant."""
     from ...model.suggestions import suggest_name
 

@@ -5,35 +5,37 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from .compiled import DEFAULT
-from .merging import Layer
-from .problem import Problem, nearest
+from .compiled import DEFAULT_PROFILE
+from .merging import ManifestLayer
+from .problem import ManifestProblem, suggest_similar
 
 
-def declared(layers: Sequence[Layer]) -> dict[str, dict[str, Any]]:
+def collect_profiles(layers: Sequence[ManifestLayer]) -> dict[str, dict[str, Any]]:
     """Every profile, with its keys; a later file's keys win."""
-    found: dict[str, dict[str, Any]] = {DEFAULT: {}}
+    found: dict[str, dict[str, Any]] = {DEFAULT_PROFILE: {}}
     for layer in layers:
-        for name, table in layer.tree.below("profiles").values.items():
+        for name, table in layer.tree.subtree("profiles").values.items():
             if isinstance(table, Mapping):
                 found.setdefault(name, {}).update(table)
     return found
 
 
-def inherited(profiles: Mapping[str, Mapping[str, Any]], layers: Sequence[Layer]) -> Iterator[Problem]:
+def check_inheritance(
+    profiles: Mapping[str, Mapping[str, Any]], layers: Sequence[ManifestLayer]
+) -> Iterator[ManifestProblem]:
     """Yield the problems with ``inherits``: unknown profiles and cycles."""
     for layer in layers:
-        for name, table in layer.tree.below("profiles").values.items():
+        for name, table in layer.tree.subtree("profiles").values.items():
             parents = table.get("inherits", ()) if isinstance(table, Mapping) else ()
             for at, parent in enumerate(parents):
                 place = layer.tree.place(("profiles", name, "inherits", at))
                 if parent not in profiles:
-                    yield Problem(place, f"unknown profile {parent!r}", nearest(parent, profiles))
-                elif name in active(profiles, [parent]):
-                    yield Problem(place, f"profiles {name} and {parent} inherit from each other")
+                    yield ManifestProblem(place, f"unknown profile {parent!r}", suggest_similar(parent, profiles))
+                elif name in list_active_profiles(profiles, [parent]):
+                    yield ManifestProblem(place, f"profiles {name} and {parent} inherit from each other")
 
 
-def active(profiles: Mapping[str, Mapping[str, Any]], named: Sequence[str]) -> list[str]:
+def list_active_profiles(profiles: Mapping[str, Mapping[str, Any]], named: Sequence[str]) -> list[str]:
     """Return the active profiles, lowest precedence first: each follows its parents.  Cycles are ignored."""
     found: list[str] = []
     rest = [(name, False) for name in reversed(named)]

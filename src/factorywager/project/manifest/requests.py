@@ -7,7 +7,8 @@ one segment or a part of one, and ``**`` any number of segments; ``*.`` at the b
 ``?key`` allows the value in this query parameter, or field of a form or JSON object, instead of a header.
 ``{secret}`` in a path allows the value at that position, as well as in a header.
 
-`described` writes a request that was made in the same form, so that a rejection can name the rule that is missing.
+`describe_as_rule` writes a request that was made in the same form, so that a rejection can name the rule that is
+missing.
 """
 
 from __future__ import annotations
@@ -16,17 +17,17 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from ...model.fields import InvalidError
+from ...model.fields import InvalidValueError
 from ...model.named_tuple import NamedTuple
 
-SECRET: Final = "{secret}"  # noqa: S105 - the marker, not a secret
+SECRET_MARKER: Final = "{secret}"  # noqa: S105 - the marker, not a secret
 
 _HTTPS: Final = 443
-_LAST_PORT: Final = 65535
-_LONGEST: Final = 500  # characters of a rule; `described` shortens a longer path
+_MAX_PORT: Final = 65535
+_MAX_RULE_LENGTH: Final = 500  # characters of a rule; `describe_as_rule` shortens a longer path
 _EXAMPLE: Final = "'GET api.example.com/repos/*'"
 
-FORM: Final = re.compile(
+RULE_PATTERN: Final = re.compile(
     r"(?:([A-Za-z-]+(?:,[A-Za-z-]+)*) +)?"  # methods
     r"((?:\*\.)?[A-Za-z0-9_-]+(?:\.[A-Za-z0-9_-]+)*)"  # host
     r"(?::([0-9]{1,5}))?"  # port
@@ -36,7 +37,7 @@ FORM: Final = re.compile(
 _METHOD: Final = re.compile(r"[A-Za-z-]{1,40}")
 
 # Parts of a path that a server may read differently from this program, so that a rule with a path cannot judge them.
-_UNCLEAR: Final = re.compile(r"%(?:2e|5c|25|00)|\\|//|/\.{1,2}(?:[/;%]|\Z)", re.IGNORECASE)
+_AMBIGUOUS: Final = re.compile(r"%(?:2e|5c|25|00)|\\|//|/\.{1,2}(?:[/;%]|\Z)", re.IGNORECASE)
 # One more of them.  It has a use of its own: in GitLab's API, `projects/GROUP%2FNAME` is one project.
 _SLASH: Final = re.compile("%2f", re.IGNORECASE)
 
@@ -56,7 +57,7 @@ class AllowedRequest(NamedTuple):
     path: str
     parameter: str
 
-    def reaches(self, host: str, port: int) -> bool:
+    def matches_server(self, host: str, port: int) -> bool:
         """Whether it is about this server.
 
         Args:
@@ -70,22 +71,22 @@ class AllowedRequest(NamedTuple):
         """Whether a value may go into this request, in the query parameter if one is named.
 
         Args:
-            path: without the query, and with `SECRET` wherever the value is to go.
+            path: without the query, and with `SECRET_MARKER` wherever the value is to go.
         """
         return (
-            self.reaches(host, port)
+            self.matches_server(host, port)
             and self.parameter == parameter
-            and (not self.methods or not {method.upper(), _without_body(method)}.isdisjoint(self.methods))
-            and path.count(SECRET) == self.path.count(SECRET)  # no wildcard stands for it
-            and (not self.path or self._fits(path))
+            and (not self.methods or not {method.upper(), _normalize_head(method)}.isdisjoint(self.methods))
+            and path.count(SECRET_MARKER) == self.path.count(SECRET_MARKER)  # no wildcard stands for it
+            and (not self.path or self._matches_path(path))
         )
 
-    def _fits(self, path: str) -> bool:
+    def _matches_path(self, path: str) -> bool:
         # a wildcard stands for no escaped slash: each one must be in the rule itself
         return (
-            not is_unclear(path)
+            not is_ambiguous_path(path)
             and len(_SLASH.findall(path)) == len(_SLASH.findall(self.path))
-            and _expression(self.path).fullmatch(path) is not None
+            and _compile_path(self.path).fullmatch(path) is not None
         )
 
     def __str__(self) -> str:
@@ -94,26 +95,26 @@ class AllowedRequest(NamedTuple):
         return f"{methods}{self.host}{port}{self.path}{'?' if self.parameter else ''}{self.parameter}"
 
 
-def parse(text: str) -> AllowedRequest:
+def parse_request_rule(text: str) -> AllowedRequest:
     """Read a rule.
 
     Raises:
         InvalidError: it has another form.  The error does not repeat the text, which may be a value.
     """
     if re.match("https?://", text, re.IGNORECASE):
-        raise InvalidError("must not be a URL: remove https:// and any trailing /")
-    if len(text) > _LONGEST:
-        raise InvalidError(f"must be at most {_LONGEST} characters long")
-    found = FORM.fullmatch(text) if text.isascii() and text.isprintable() else None
+        raise InvalidValueError("must not be a URL: remove https:// and any trailing /")
+    if len(text) > _MAX_RULE_LENGTH:
+        raise InvalidValueError(f"must be at most {_MAX_RULE_LENGTH} characters long")
+    found = RULE_PATTERN.fullmatch(text) if text.isascii() and text.isprintable() else None
     if found is None:
-        raise InvalidError(f"must be a request pattern such as {_EXAMPLE}")
+        raise InvalidValueError(f"must be a request pattern such as {_EXAMPLE}")
     methods, host, port, path, parameter = (part or "" for part in found.groups())
-    if not 0 < int(port or _HTTPS) <= _LAST_PORT:
-        raise InvalidError(f"must have a port from 1 to {_LAST_PORT}")
+    if not 0 < int(port or _HTTPS) <= _MAX_PORT:
+        raise InvalidValueError(f"must have a port from 1 to {_MAX_PORT}")
     if re.search(r"[^/]\*\*|\*\*[^/]", path):
-        raise InvalidError("must use ** only as a whole path segment, as in /repos/**")
-    if path.count(SECRET) > 1:
-        raise InvalidError(f"must contain {SECRET} at most once")
+        raise InvalidValueError("must use ** only as a whole path segment, as in /repos/**")
+    if path.count(SECRET_MARKER) > 1:
+        raise InvalidValueError(f"must contain {SECRET_MARKER} at most once")
     return AllowedRequest(
         tuple(methods.upper().split(",")) if methods else (), host.lower(), int(port or _HTTPS), path, parameter
     )
@@ -125,57 +126,57 @@ def parse_host(text: str) -> AllowedRequest:
     Raises:
         InvalidError: it has another form, or more parts.
     """
-    request = parse(re.sub(r"\A\[::1\](?=:|\Z)", "localhost", text))
+    request = parse_request_rule(re.sub(r"\A\[::1\](?=:|\Z)", "localhost", text))
     if request.methods or request.path or request.parameter:
-        raise InvalidError("must be a host without a method or path, such as 'docs.example.com'")
+        raise InvalidValueError("must be a host without a method or path, such as 'docs.example.com'")
     return request
 
 
-def described(method: str, host: str, port: int, path: str, parameter: str = "") -> str:
+def describe_as_rule(method: str, host: str, port: int, path: str, parameter: str = "") -> str:
     """A request that was made, as the narrowest rule that allows it.
 
     Args:
         path, parameter: as they are in the URL, with its escapes.
     """
     methods = (method.upper(),) if _METHOD.fullmatch(method) else ()
-    path = re.sub(r"(?:[*?#]|[^!-~])+", "*", path) if path.startswith("/") and not is_unclear(path) else ""
-    room = _LONGEST - len(str(AllowedRequest(methods, host, port, "/**", parameter)))
-    if len(path) > room:
-        path = f"{path[: path.rfind('/', 0, max(room, 0) + 1)]}/**"
+    path = re.sub(r"(?:[*?#]|[^!-~])+", "*", path) if path.startswith("/") and not is_ambiguous_path(path) else ""
+    available = _MAX_RULE_LENGTH - len(str(AllowedRequest(methods, host, port, "/**", parameter)))
+    if len(path) > available:
+        path = f"{path[: path.rfind('/', 0, max(available, 0) + 1)]}/**"
     return str(AllowedRequest(methods, host, port, path, parameter))
 
 
-def is_unclear(path: str) -> bool:
+def is_ambiguous_path(path: str) -> bool:
     """Whether a server may read this path differently: then only a rule without a path allows the request."""
-    return _UNCLEAR.search(path) is not None
+    return _AMBIGUOUS.search(path) is not None
 
 
-def _without_body(method: str) -> str:
+def _normalize_head(method: str) -> str:
     """Return the method in upper case, with ``HEAD`` treated as ``GET``."""
     return "GET" if method.upper() == "HEAD" else method.upper()
 
 
 @lru_cache(maxsize=256)
-def _expression(path: str) -> re.Pattern[str]:
+def _compile_path(path: str) -> re.Pattern[str]:
     """The paths that a rule's path allows.
 
     The first place at which a part fits is as good as any later one, so no search is repeated (``(?>…)``): no rule is
     slow to match.
     """
     first, *others = re.split(r"/\*\*(?=/|\Z)", path)
-    made = _segments(first)
+    pattern = _translate_segments(first)
     for part in others[:-1]:
-        made += rf"(?>(?:/[^/]*+)*?{_segments(part)}(?=/|\Z))"
+        pattern += rf"(?>(?:/[^/]*+)*?{_translate_segments(part)}(?=/|\Z))"
     if others:
-        made += rf"(?:/[^/]*+)*{_segments(others[-1])}"
-    return re.compile(made)
+        pattern += rf"(?:/[^/]*+)*{_translate_segments(others[-1])}"
+    return re.compile(pattern)
 
 
-def _segments(part: str) -> str:
-    made = []
+def _translate_segments(part: str) -> str:
+    pattern = []
     for segment in part.split("/"):
         first, *others = map(re.escape, segment.split("*"))
         between = "".join(f"(?>[^/]*?{text})" for text in others[:-1])
         last = rf"[^/]*{others[-1]}(?=/|\Z)" if others else ""
-        made.append(first + between + last)
-    return "/".join(made)
+        pattern.append(first + between + last)
+    return "/".join(pattern)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..kinds.kind import Kind, Option
+from ..kinds.kind import KindOption, ValueKind
 from ..kinds.registry import KINDS
-from .check import SPAN
-from .grammar import LINK, ROOT, ManifestKey
-from .requests import FORM
+from .check import DURATION_PATTERN
+from .grammar import CHAIN_ITEM, ROOT, ManifestKey
+from .requests import RULE_PATTERN
 
 _TEXTS: Final = {"type": "array", "items": {"type": "string"}}
-_REQUESTS: Final = {"type": "array", "items": {"type": "string", "pattern": f"^{FORM.pattern}$"}}
+_REQUESTS: Final = {"type": "array", "items": {"type": "string", "pattern": f"^{RULE_PATTERN.pattern}$"}}
 
 _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
     "text": {"type": "string"},
@@ -20,7 +20,7 @@ _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
     "integer": {"type": "integer"},
     "boolean": {"type": "boolean"},
     "name": {"type": "string", "pattern": "^[A-Za-z_][A-Za-z0-9_]*$"},
-    "span": {"type": "string", "pattern": f"^{SPAN.pattern}$"},
+    "span": {"type": "string", "pattern": f"^{DURATION_PATTERN.pattern}$"},
     "date": {"type": "string", "format": "date"},
     "mode": {"type": "string", "pattern": "^0?[0-7]{3}$"},
     "pattern": {"type": "string"},
@@ -30,59 +30,59 @@ _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
     "requests": _REQUESTS,
     "hosts": {
         "type": "array",
-        "items": {"type": "string", "pattern": rf"^(?:{FORM.pattern}|\[::1\](?::[0-9]{{1,5}})?)$"},
+        "items": {"type": "string", "pattern": rf"^(?:{RULE_PATTERN.pattern}|\[::1\](?::[0-9]{{1,5}})?)$"},
     },
     "any": {},
 }
 
 
-def schema() -> dict[str, Any]:
+def build_manifest_schema() -> dict[str, Any]:
     """Return the JSON Schema of `factorywager.toml`."""
-    document = _table(ROOT, is_open=False)
+    document = _build_table_schema(ROOT, is_open=False)
     scopes = document["properties"]["scopes"]["additionalProperties"]
     document["properties"]["scopes"]["additionalProperties"] = {"oneOf": [_TEXTS, scopes]}
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "factorywager.toml",
         **document,
-        "$defs": {"type": _type(), "chain": _chain()},
+        "$defs": {"type": _build_type_schema(), "chain": _build_chain_schema()},
     }
 
 
-def _table(keys: Mapping[str, ManifestKey], *, is_open: bool) -> dict[str, Any]:
+def _build_table_schema(keys: Mapping[str, ManifestKey], *, is_open: bool) -> dict[str, Any]:
     return {
         "type": "object",
-        "properties": {name: _key(key) for name, key in keys.items()},
+        "properties": {name: _build_key_schema(key) for name, key in keys.items()},
         "additionalProperties": is_open,
     }
 
 
-def _key(key: ManifestKey) -> dict[str, Any]:
-    said: dict[str, Any] = {"description": key.summary}
+def _build_key_schema(key: ManifestKey) -> dict[str, Any]:
+    schema: dict[str, Any] = {"description": key.summary}
     if key.shape == "table":
-        table = _table(key.table or {}, is_open=key.is_open)
-        return said | ({"type": "object", "additionalProperties": table} if key.each else table)
-    said |= _SHAPES[key.shape]
+        table = _build_table_schema(key.table or {}, is_open=key.is_open)
+        return schema | ({"type": "object", "additionalProperties": table} if key.each else table)
+    schema |= _SHAPES[key.shape]
     if key.choices:
-        said["enum"] = list(key.choices)
-    return said
+        schema["enum"] = list(key.choices)
+    return schema
 
 
-def _chain() -> dict[str, Any]:
-    link = _table(LINK, is_open=False) | {"required": ["source"]}
+def _build_chain_schema() -> dict[str, Any]:
+    link = _build_table_schema(CHAIN_ITEM, is_open=False) | {"required": ["source"]}
     return {"type": "array", "minItems": 1, "items": {"oneOf": [{"type": "string"}, link]}}
 
 
-def _type() -> dict[str, Any]:
+def _build_type_schema() -> dict[str, Any]:
     named = {"enum": [name for name in KINDS if name != "enum"]}
-    return {"oneOf": [named, *(_with_options(kind) for kind in KINDS.values())]}
+    return {"oneOf": [named, *(_build_kind_schema(kind) for kind in KINDS.values())]}
 
 
-def _with_options(kind: Kind) -> dict[str, Any]:
+def _build_kind_schema(kind: ValueKind) -> dict[str, Any]:
     options: dict[str, Any] = {
         "type": "object",
         "description": kind.summary,
-        "properties": {name: _option(option) for name, option in kind.options.items()},
+        "properties": {name: _build_option_schema(option) for name, option in kind.options.items()},
         "additionalProperties": False,
     }
     if kind.name == "enum":
@@ -97,14 +97,14 @@ def _with_options(kind: Kind) -> dict[str, Any]:
     }
 
 
-def _option(option: Option) -> dict[str, Any]:
-    said: dict[str, Any] = {"description": option.summary}
+def _build_option_schema(option: KindOption) -> dict[str, Any]:
+    schema: dict[str, Any] = {"description": option.summary}
     match option.shape:
         case "type":
-            return said | {"$ref": "#/$defs/type"}
+            return schema | {"$ref": "#/$defs/type"}
         case "texts":
             items = {"enum": list(option.choices)} if option.choices else {"type": "string"}
-            return said | {"type": "array", "items": items}
+            return schema | {"type": "array", "items": items}
         case "text":
-            return said | ({"enum": list(option.choices)} if option.choices else {"type": "string"})
-    return said | {"type": option.shape}
+            return schema | ({"enum": list(option.choices)} if option.choices else {"type": "string"})
+    return schema | {"type": option.shape}

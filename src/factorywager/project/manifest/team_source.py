@@ -7,15 +7,22 @@ from collections.abc import Sequence
 from typing import Final
 
 from ...formats.toml_text import TomlWalk
-from .writing import UnwritableError, end_of, inserted, key, proved, value
+from .writing import (
+    UneditableManifestError,
+    find_table_end,
+    format_toml_key,
+    format_toml_value,
+    insert_lines,
+    verify_edit,
+)
 
-SOURCE: Final = "team"
-CHAIN: Final = ("store", "env", SOURCE)  # a CI job that is no member has the values in its environment
+TEAM_SOURCE: Final = "team"
+TEAM_CHAIN: Final = ("store", "env", TEAM_SOURCE)  # a CI job that is no member has the values in its environment
 
-_ABOUT: Final = "# Secrets shared with the team are in factorywager.team.\n"
+_COMMENT: Final = "# Secrets shared with the team are in factorywager.team.\n"
 
 
-def with_team(text: str, below: Sequence[str] = ()) -> str:
+def add_team_source(text: str, below: Sequence[str] = ()) -> str:
     """Return the text with the team file as a source of all variables, and as a sync remote if none exists.
 
     Args:
@@ -26,37 +33,37 @@ def with_team(text: str, below: Sequence[str] = ()) -> str:
     """
     import tomllib
 
-    made = text.replace("\r\n", "\n")
-    expected = own = tomllib.loads(made)
+    edited = text.replace("\r\n", "\n")
+    expected = own = tomllib.loads(edited)
     for name in below:
         own = own[name]
-    if SOURCE in own.setdefault("sources", {}):
-        raise UnwritableError(f"a different source named {SOURCE} already exists")
-    own["sources"][SOURCE] = {"kind": "team"}
-    tables: list[tuple[tuple[str, ...], str]] = [(("sources", SOURCE), 'kind = "team"')]
+    if TEAM_SOURCE in own.setdefault("sources", {}):
+        raise UneditableManifestError(f"a different source named {TEAM_SOURCE} already exists")
+    own["sources"][TEAM_SOURCE] = {"kind": "team"}
+    tables: list[tuple[tuple[str, ...], str]] = [(("sources", TEAM_SOURCE), 'kind = "team"')]
     if "sync" not in own:
-        own["sync"] = {SOURCE: {"store": "team"}}
-        tables.append((("sync", SOURCE), 'store = "team"'))
-    chain = f"chain = {value(CHAIN)}"
+        own["sync"] = {TEAM_SOURCE: {"store": "team"}}
+        tables.append((("sync", TEAM_SOURCE), 'store = "team"'))
+    chain = f"chain = {format_toml_value(TEAM_CHAIN)}"
     if "chain" in own.get("defaults", {}):
-        own["defaults"]["chain"].append(SOURCE)
-        made = _lengthened(made, (*below, "defaults", "chain"))
+        own["defaults"]["chain"].append(TEAM_SOURCE)
+        edited = _append_team_source(edited, (*below, "defaults", "chain"))
     elif "defaults" in own:
-        own["defaults"]["chain"] = [*CHAIN]
-        made = inserted(made, end_of(made, (*below, "defaults")), f"{chain}\n", gap="\n")
+        own["defaults"]["chain"] = [*TEAM_CHAIN]
+        edited = insert_lines(edited, find_table_end(edited, (*below, "defaults")), f"{chain}\n", gap="\n")
     else:
-        own["defaults"] = {"chain": [*CHAIN]}
+        own["defaults"] = {"chain": [*TEAM_CHAIN]}
         tables.append((("defaults",), chain))
-    said = "\n".join(f"[{'.'.join(map(key, (*below, *names)))}]\n{line}\n" for names, line in tables)
-    made = inserted(made, end_of(made, (*below, "project")), f"{_ABOUT}{said}", gap="\n\n")
-    return proved(made, expected, text)
+    new_tables = "\n".join(f"[{'.'.join(map(format_toml_key, (*below, *names)))}]\n{line}\n" for names, line in tables)
+    edited = insert_lines(edited, find_table_end(edited, (*below, "project")), f"{_COMMENT}{new_tables}", gap="\n\n")
+    return verify_edit(edited, expected, text)
 
 
-def _lengthened(text: str, path: tuple[str, ...]) -> str:
+def _append_team_source(text: str, path: tuple[str, ...]) -> str:
     """The text with one more name at the end of a list."""
     ends = [leaf.end for leaf in TomlWalk(text).leaves() if leaf.path[: len(path)] == path]
     if not ends:
         return text
     closed = re.compile(r"\s*\}|").match(text, ends[-1])  # of a link that is a table
     at = closed.end() if closed else ends[-1]
-    return f"{text[:at]}, {value(SOURCE)}{text[at:]}"
+    return f"{text[:at]}, {format_toml_value(TEAM_SOURCE)}{text[at:]}"

@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from ...formats.toml_text import Path, TomlWalk, cause
+from ...formats.toml_text import TomlPath, TomlWalk, describe_toml_error
 from ...model.named_tuple import NamedTuple
-from .problem import FilePlace, Problem
+from .problem import FilePlace, ManifestProblem
 
-LARGEST: Final = 1 << 20  # bytes of one file; files written by hand have a hundredth of it
-_DEEPEST: Final = 12  # nested tables and lists; the grammar needs 7
+MAX_MANIFEST_BYTES: Final = 1 << 20  # bytes of one file; files written by hand have a hundredth of it
+_MAX_DEPTH: Final = 12  # nested tables and lists; the grammar needs 7
 _CONFLICT: Final = ("<<<<<<< ", "=======", ">>>>>>> ")  # git-merge(1), "How conflicts are presented"
 _WHERE: Final = re.compile(r"\(at line ([0-9]+), column ([0-9]+)\)")
 
@@ -28,15 +28,15 @@ class ValueTree(NamedTuple):
 
     file: str
     values: Mapping[str, Any]
-    places: Mapping[Path, FilePlace]
+    places: Mapping[TomlPath, FilePlace]
 
-    def place(self, path: Path) -> FilePlace:
+    def place(self, path: TomlPath) -> FilePlace:
         """The place of a key, or of the nearest key above it that has one."""
         while path and path not in self.places:
             path = path[:-1]
         return self.places.get(path, FilePlace(self.file))
 
-    def below(self, *keys: str) -> ValueTree:
+    def subtree(self, *keys: str) -> ValueTree:
         """The table at these keys as a tree of its own; empty if there is none."""
         values: Any = self.values
         for key in keys:
@@ -47,63 +47,63 @@ class ValueTree(NamedTuple):
 
 
 @lru_cache(maxsize=8)  # every app of a monorepo reads the root's manifest, which lists them all
-def parse(raw: bytes, file: str) -> ValueTree | Problem:
+def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
     """The values of a file, or the problem that prevents reading them."""
     import tomllib
 
-    if len(raw) > LARGEST:
-        return Problem(FilePlace(file), f"the file is too large (limit: {LARGEST:,} bytes)")
+    if len(raw) > MAX_MANIFEST_BYTES:
+        return ManifestProblem(FilePlace(file), f"the file is too large (limit: {MAX_MANIFEST_BYTES:,} bytes)")
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
-        from ...formats.document import not_utf8
+        from ...formats.document import describe_encoding_error
 
-        return Problem(FilePlace(file, raw.count(b"\n", 0, error.start) + 1), *not_utf8(raw))
+        return ManifestProblem(FilePlace(file, raw.count(b"\n", 0, error.start) + 1), *describe_encoding_error(raw))
     text = text.replace("\r\n", "\n")
     try:
         values = tomllib.loads(text)
     except RecursionError:
-        return Problem(FilePlace(file), "tables or arrays are nested too deeply")
+        return ManifestProblem(FilePlace(file), "tables or arrays are nested too deeply")
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
-        return _not_toml(str(error), text, file)
-    if _depth(values) > _DEEPEST:
-        return Problem(FilePlace(file), f"tables are nested too deeply (limit: {_DEEPEST} levels)")
-    values = _with_texts(values)
+        return _describe_toml_error(str(error), text, file)
+    if _measure_depth(values) > _MAX_DEPTH:
+        return ManifestProblem(FilePlace(file), f"tables are nested too deeply (limit: {_MAX_DEPTH} levels)")
+    values = _stringify_dates(values)
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
     begins = [0, *(one.end() for one in re.finditer("\n", text))]
-    return ValueTree(file, values, {path: _place(file, begins, at) for path, at in walk.keys.items()})
+    return ValueTree(file, values, {path: _locate_offset(file, begins, at) for path, at in walk.keys.items()})
 
 
-def _not_toml(message: str, text: str, file: str) -> Problem:
+def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:
     where = _WHERE.search(message)
     lines = text.count("\n") + 1
     place = FilePlace(file, int(where[1]), int(where[2])) if where else FilePlace(file, lines)
     if text.split("\n")[place.line - 1].startswith(_CONFLICT):
-        return Problem(place, "unresolved git merge conflict")
-    return Problem(place, f"invalid TOML: {cause(message)}")
+        return ManifestProblem(place, "unresolved git merge conflict")
+    return ManifestProblem(place, f"invalid TOML: {describe_toml_error(message)}")
 
 
-def _place(file: str, begins: list[int], at: int) -> FilePlace:
+def _locate_offset(file: str, begins: list[int], at: int) -> FilePlace:
     from bisect import bisect_right
 
     line = bisect_right(begins, at)
     return FilePlace(file, line, at - begins[line - 1] + 1)
 
 
-def _with_texts(value: Any) -> Any:
+def _stringify_dates(value: Any) -> Any:
     """The same with a text for each date, so that it can be kept as JSON, and users need not quote dates."""
     from datetime import date, time
 
     if isinstance(value, dict):
-        return {key: _with_texts(each) for key, each in value.items()}
+        return {key: _stringify_dates(each) for key, each in value.items()}
     if isinstance(value, list):
-        return [_with_texts(each) for each in value]
+        return [_stringify_dates(each) for each in value]
     return value.isoformat() if isinstance(value, date | time) else value
 
 
-def _depth(value: object) -> int:
+def _measure_depth(value: object) -> int:
     """The depth of a value's nesting; iterative, as `tomllib` allows deep nesting."""
     deepest, rest = 0, [(value, 0)]
     while rest:

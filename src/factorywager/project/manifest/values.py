@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..kinds.registry import Type, read
+from ..kinds.registry import DeclaredType, parse_type
 from .compiled import Declaration, Manifest
 
 _TYPES: Final = {"int": "integer", "port": "integer", "float": "number", "bool": "boolean"}  # all others are texts
@@ -17,24 +17,24 @@ _TYPES: Final = {"int": "integer", "port": "integer", "float": "number", "bool":
 _FORMATS: Final = {"url": "uri", "email": "email", "uuid": "uuid", "regex": "regex"}
 
 
-def values_schema(manifest: Manifest) -> dict[str, Any]:
+def build_values_schema(manifest: Manifest) -> dict[str, Any]:
     """The schema of all values by their variables; optional values without a default may be missing."""
     declarations = manifest.declarations.values()
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": manifest.project,
         "type": "object",
-        "properties": {each.variable: _value(each) for each in declarations},
+        "properties": {each.variable: _build_value_schema(each) for each in declarations},
         "required": [each.variable for each in declarations if each.required],
         "additionalProperties": False,
     }
 
 
-def _value(declaration: Declaration) -> dict[str, Any]:
-    said = {} if declaration.about is None else {"description": declaration.about}
-    said |= _type(read(declaration.type))
-    if said.get("type") == "string":
-        said |= {
+def _build_value_schema(declaration: Declaration) -> dict[str, Any]:
+    schema = {} if declaration.about is None else {"description": declaration.about}
+    schema |= _build_type_schema(parse_type(declaration.type))
+    if schema.get("type") == "string":
+        schema |= {
             name: value
             for name, value in (
                 ("minLength", declaration.min_length),
@@ -43,25 +43,25 @@ def _value(declaration: Declaration) -> dict[str, Any]:
             if value is not None
         }
     if declaration.deprecated is not None:
-        said["deprecated"] = True
+        schema["deprecated"] = True
     if declaration.secret:
-        said["writeOnly"] = True  # OpenAPI 3.1's sign of a password, and JSON Schema's since draft 7
-    return said
+        schema["writeOnly"] = True  # OpenAPI 3.1's sign of a password, and JSON Schema's since draft 7
+    return schema
 
 
-def _type(of: Type) -> dict[str, Any]:
-    name, options = of.kind.name, of.options
+def _build_type_schema(declared_type: DeclaredType) -> dict[str, Any]:
+    name, options = declared_type.kind.name, declared_type.options
     if name == "json":
         return {}
     if name == "list":
-        return {"type": "array", "items": _type(read(options.get("of", "string")))}
-    said: dict[str, Any] = {"type": _TYPES.get(name, "string")}
+        return {"type": "array", "items": _build_type_schema(parse_type(options.get("of", "string")))}
+    schema: dict[str, Any] = {"type": _TYPES.get(name, "string")}
     if name in _FORMATS:
-        said["format"] = _FORMATS[name]
-    return said | _limits(name, options)
+        schema["format"] = _FORMATS[name]
+    return schema | _build_limits(name, options)
 
 
-def _limits(name: str, options: Mapping[str, Any]) -> dict[str, Any]:
+def _build_limits(name: str, options: Mapping[str, Any]) -> dict[str, Any]:
     match name:
         case "port":
             return {"minimum": 1, "maximum": 65_535}

@@ -19,29 +19,29 @@ _BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _DELETE: Final = "\x7f"  # TOML escapes it, JSON does not
 _REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, behind an item of a list
 _EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
-_MOST_TRIES: Final = 20  # places at which a list may end; each try parses the whole file
-_FIXED: Final = "cannot edit the file automatically because of the way it is formatted"
+_MAX_ATTEMPTS: Final = 20  # places at which a list may end; each try parses the whole file
+_CANNOT_EDIT: Final = "cannot edit the file automatically because of the way it is formatted"
 
 
-class UnwritableError(ValueError):
+class UneditableManifestError(ValueError):
     """The manifest is formatted in a way that cannot be edited automatically."""
 
 
-def value(said: Any) -> str:
+def format_toml_value(data: Any) -> str:
     """A value as TOML, on one line."""
-    if isinstance(said, Mapping):
-        inner = ", ".join(f"{key(name)} = {value(each)}" for name, each in said.items())
+    if isinstance(data, Mapping):
+        inner = ", ".join(f"{format_toml_key(name)} = {format_toml_value(each)}" for name, each in data.items())
         return f"{{ {inner} }}" if inner else "{}"
-    if isinstance(said, bool):
-        return "true" if said else "false"
-    if isinstance(said, str):
-        return json.dumps(said, ensure_ascii=False).replace(_DELETE, "\\u007f")
-    if isinstance(said, Sequence):
-        return f"[{', '.join(map(value, said))}]"
-    return str(said)
+    if isinstance(data, bool):
+        return "true" if data else "false"
+    if isinstance(data, str):
+        return json.dumps(data, ensure_ascii=False).replace(_DELETE, "\\u007f")
+    if isinstance(data, Sequence):
+        return f"[{', '.join(map(format_toml_value, data))}]"
+    return str(data)
 
 
-def declaration(variable: str, said: Mapping[str, Any], below: Sequence[str] = ()) -> str:
+def format_declaration(variable: str, keys: Mapping[str, Any], below: Sequence[str] = ()) -> str:
     """One declaration as a table.
 
     Args:
@@ -49,16 +49,18 @@ def declaration(variable: str, said: Mapping[str, Any], below: Sequence[str] = (
         below: the tables above ``secrets``: those of ``pyproject.toml``.
     """
     lines = [_format_head((*below, "secrets", variable))]
-    for name, each in said.items():
+    for name, each in keys.items():
         if name == "profile":
-            lines += [f"profile.{key(profile)} = {value(keys)}" for profile, keys in each.items()]
+            lines += [
+                f"profile.{format_toml_key(profile)} = {format_toml_value(keys)}" for profile, keys in each.items()
+            ]
         else:
-            lines.append(f"{key(name)} = {value(each)}")
+            lines.append(f"{format_toml_key(name)} = {format_toml_value(each)}")
     return "\n".join(lines) + "\n"
 
 
 def add_declarations(
-    text: str, said: Mapping[str, Mapping[str, Any]], below: Sequence[str] = (), *, compact: bool = False
+    text: str, declarations: Mapping[str, Mapping[str, Any]], below: Sequence[str] = (), *, compact: bool = False
 ) -> str:
     """The text of a file with more declarations.  In a file with a ``[secrets]`` table, each one is a line of it.
 
@@ -75,19 +77,21 @@ def add_declarations(
     expected = inner = tomllib.loads(plain)
     for name in (*below, "secrets"):
         inner = inner.setdefault(name, {})
-    inner.update({variable: dict(keys) for variable, keys in said.items()})
+    inner.update({variable: dict(keys) for variable, keys in declarations.items()})
     head = _format_head((*below, "secrets"))
-    lines = "".join(f"{key(variable)} = {value(keys)}\n" for variable, keys in said.items())
+    lines = "".join(
+        f"{format_toml_key(variable)} = {format_toml_value(keys)}\n" for variable, keys in declarations.items()
+    )
     table = re.search(rf"(?m)^{re.escape(head)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", plain)
     tries = [] if table is None else [f"{plain[: table.end()]}{lines}{plain[table.end() :]}"]
-    end = end_of(plain, (*below, "secrets"))
+    end = find_table_end(plain, (*below, "secrets"))
     if compact and table is None:
-        tries.append(inserted(plain, end, f"{head}\n{lines}", gap="\n\n"))
-    for made in tries:
-        with suppress(UnwritableError):
-            return proved(made, expected, text)
-    tables = "\n".join(declaration(variable, keys, below) for variable, keys in said.items())
-    return proved(inserted(plain, end, tables, gap="\n\n"), expected, text)
+        tries.append(insert_lines(plain, end, f"{head}\n{lines}", gap="\n\n"))
+    for edited in tries:
+        with suppress(UneditableManifestError):
+            return verify_edit(edited, expected, text)
+    tables = "\n".join(format_declaration(variable, keys, below) for variable, keys in declarations.items())
+    return verify_edit(insert_lines(plain, end, tables, gap="\n\n"), expected, text)
 
 
 def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> str:
@@ -103,7 +107,7 @@ def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> s
     for _ in walk.leaves():
         pass
     begin = plain.rfind("\n", 0, walk.keys[path]) + 1
-    lines = plain[begin : end_of(plain, path)].splitlines(keepends=True)
+    lines = plain[begin : find_table_end(plain, path)].splitlines(keepends=True)
     while lines and lines[-1].strip()[:1] in ("", "#"):
         lines.pop()
     before, after = plain[:begin], plain[begin + sum(map(len, lines)) :]
@@ -115,10 +119,10 @@ def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> s
     del inner["secrets"][variable]
     if not inner["secrets"] and _format_head(path[:-1]) not in before:
         del inner["secrets"]
-    made = proved(before + after, expected, text)
+    edited = verify_edit(before + after, expected, text)
     listed = inner.get("dotenv", {}).get("variables", [])
     kept = {"variables": [name for name in listed if name != variable]}
-    return set_keys(made, (*below, "dotenv"), kept) if variable in listed else made
+    return set_keys(edited, (*below, "dotenv"), kept) if variable in listed else edited
 
 
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
@@ -137,42 +141,44 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
         inner = inner.setdefault(each, {})
     if table[-1] not in inner:
         inner[table[-1]] = dict(keys)
-        lines = "".join(f"{key(name)} = {value(said)}\n" for name, said in keys.items())
-        at = end_of(plain, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
-        return proved(inserted(plain, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
-    there = inner[table[-1]]
-    for name, said in keys.items():
-        before, there[name] = there.get(name), said
+        lines = "".join(
+            f"{format_toml_key(name)} = {format_toml_value(new_value)}\n" for name, new_value in keys.items()
+        )
+        at = find_table_end(plain, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
+        return verify_edit(insert_lines(plain, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
+    existing = inner[table[-1]]
+    for name, new_value in keys.items():
+        before, existing[name] = existing.get(name), new_value
         if before is None:
-            text = with_key(text, table, name, said)
-        elif before != said:
-            text = _prove_any(_replace_value(text.replace("\r\n", "\n"), (*table, name), said), expected, text)
+            text = add_key(text, table, name, new_value)
+        elif before != new_value:
+            text = _verify_any(_replace_value(text.replace("\r\n", "\n"), (*table, name), new_value), expected, text)
     return text
 
 
-def _replace_value(text: str, path: tuple[str, ...], said: Any) -> Iterator[str]:
+def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator[str]:
     """The text with another value of a key, for each place at which the old one may end."""
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
     begin = walk.keys[path]
-    for end in re.compile(r"\]" if isinstance(said, list) else "true|false").finditer(text, begin):
-        yield f"{text[:begin]}{key(path[-1])} = {value(said)}{text[end.end() :]}"
+    for end in re.compile(r"\]" if isinstance(new_value, list) else "true|false").finditer(text, begin):
+        yield f"{text[:begin]}{format_toml_key(path[-1])} = {format_toml_value(new_value)}{text[end.end() :]}"
 
 
 def _format_head(table: Sequence[str]) -> str:
-    return f"[{'.'.join(map(key, table))}]"
+    return f"[{'.'.join(map(format_toml_key, table))}]"
 
 
-def _prove_any(tries: Iterable[str], expected: Mapping[str, Any], before: str) -> str:
+def _verify_any(tries: Iterable[str], expected: Mapping[str, Any], before: str) -> str:
     """The first of these texts that has the expected values."""
-    for made in islice(tries, _MOST_TRIES):
-        with suppress(UnwritableError):
-            return proved(made, expected, before)
-    raise UnwritableError(_FIXED)
+    for edited in islice(tries, _MAX_ATTEMPTS):
+        with suppress(UneditableManifestError):
+            return verify_edit(edited, expected, before)
+    raise UneditableManifestError(_CANNOT_EDIT)
 
 
-def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
+def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str:
     """Return the text with a key added to an existing table.
 
     Raises:
@@ -184,23 +190,23 @@ def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
     expected = inner = tomllib.loads(plain)
     for each in table:
         inner = inner[each]
-    inner[name] = said
-    line = f"{key(name)} = {value(said)}"
+    inner[name] = new_value
+    line = f"{format_toml_key(name)} = {format_toml_value(new_value)}"
     walk = TomlWalk(plain)
     ends = [leaf.end for leaf in walk.leaves() if leaf.path[: len(table)] == table][::-1]
     # The key belongs behind the table's last one.  Not each end of a value is the end of a key, so the result decides.
     tries = [(plain.find("\n", at) + 1 or len(plain), f"{line}\n") for at in (*ends, walk.keys[table])]
     tries += [(at, f", {line}") for at in ends[:1]]
     if (empty := _EMPTY.match(plain, walk.keys[table])) is not None:
-        return proved(f"{plain[: empty.start(1)]}{{ {line} }}{plain[empty.end() :]}", expected, text)
+        return verify_edit(f"{plain[: empty.start(1)]}{{ {line} }}{plain[empty.end() :]}", expected, text)
     for at, more in tries:
         before = plain[:at] if more[0] == "," or plain[:at].endswith("\n") else f"{plain}\n"
-        with suppress(UnwritableError):
-            return proved(f"{before}{more}{plain[at:]}", expected, text)
-    raise UnwritableError(_FIXED)
+        with suppress(UneditableManifestError):
+            return verify_edit(f"{before}{more}{plain[at:]}", expected, text)
+    raise UneditableManifestError(_CANNOT_EDIT)
 
 
-def with_text(text: str, path: tuple[str, ...], item: str) -> str:
+def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     """Return the text with a string appended to an existing array.
 
     Raises:
@@ -218,24 +224,24 @@ def with_text(text: str, path: tuple[str, ...], item: str) -> str:
     items = [leaf for leaf in walk.leaves() if leaf.path[:-1] == path]
     if not items:
         at = plain.index("[", walk.keys[path]) + 1
-        return proved(f"{plain[:at]}{value(item)}{plain[at:]}", expected, text)
+        return verify_edit(f"{plain[:at]}{format_toml_value(item)}{plain[at:]}", expected, text)
     begin, end = items[-1].begin, items[-1].end
     indent = plain[plain.rfind("\n", 0, begin) + 1 : begin]
     rest = _REST.match(plain, end)
     if indent.strip() or rest is None:
-        return proved(f"{plain[:end]}, {value(item)}{plain[end:]}", expected, text)
+        return verify_edit(f"{plain[:end]}, {format_toml_value(item)}{plain[end:]}", expected, text)
     comma = rest[1]  # on a line of its own: so is the new one, and a comment stays where it is
-    more = f"{rest[0] if comma else f',{rest[0]}'}{indent}{value(item)}{comma}\n"
-    return proved(f"{plain[:end]}{more}{plain[rest.end() :]}", expected, text)
+    more = f"{rest[0] if comma else f',{rest[0]}'}{indent}{format_toml_value(item)}{comma}\n"
+    return verify_edit(f"{plain[:end]}{more}{plain[rest.end() :]}", expected, text)
 
 
-def inserted(text: str, at: int, lines: str, gap: str) -> str:
+def insert_lines(text: str, at: int, lines: str, gap: str) -> str:
     """The text with lines inserted at a place, and an empty line after them."""
     before, after = text[:at].rstrip("\n"), text[at:].lstrip("\n")
     return f"{before}{gap if before else ''}{lines}" + (f"\n{after}" if after else "")
 
 
-def proved(made: str, expected: Mapping[str, Any], before: str) -> str:
+def verify_edit(edited: str, expected: Mapping[str, Any], before: str) -> str:
     """Parse the edited text to verify it, and return it with the original's newlines.
 
     Raises:
@@ -244,15 +250,15 @@ def proved(made: str, expected: Mapping[str, Any], before: str) -> str:
     import tomllib
 
     try:
-        is_as_expected = tomllib.loads(made) == expected
+        is_as_expected = tomllib.loads(edited) == expected
     except tomllib.TOMLDecodeError:
         is_as_expected = False
     if not is_as_expected:
-        raise UnwritableError(_FIXED)
-    return made.replace("\n", "\r\n") if "\r\n" in before else made
+        raise UneditableManifestError(_CANNOT_EDIT)
+    return edited.replace("\n", "\r\n") if "\r\n" in before else edited
 
 
-def end_of(text: str, path: tuple[str, ...]) -> int:
+def find_table_end(text: str, path: tuple[str, ...]) -> int:
     """The end of a table's last key, before the comment of the next table; the text's end if there is no such table."""
     walk = TomlWalk(text)
     for _ in walk.leaves():
@@ -269,6 +275,6 @@ def end_of(text: str, path: tuple[str, ...]) -> int:
     return at
 
 
-def key(name: str) -> str:
+def format_toml_key(name: str) -> str:
     """A key as TOML, quoted if it must be."""
     return name if _BARE.fullmatch(name) else json.dumps(name)

@@ -12,44 +12,48 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...detection.names import named
-from ...formats.classification import PLACEHOLDER, is_public_name, judge
-from ...formats.dotenv import commented_references
-from ...formats.found import Found
+from ...detection.names import classify_name
+from ...formats.classification import PLACEHOLDER, is_public_name, judge_value
+from ...formats.dotenv import find_commented_references
+from ...formats.found import FoundValue
 from ...formats.names import may_be_secret
 from ...model import Ref
 from ...model.dangerous_variables import is_dangerous
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import is_reference, parse
-from ...model.standard_names import name_of
-from ..dotenv.file_names import profile_of
-from ..folders import service_of
-from ..kinds.shapes import type_of
+from ...model.standard_names import name_for_variable
+from ..dotenv.file_names import parse_profile
+from ..folders import find_folder_service
+from ..kinds.shapes import infer_type
 from ..value_files import ValueFile
-from .env_reads.use import NAME, Use, is_surrounding
+from .env_reads.use import VARIABLE_NAME, EnvRead, is_ambient_variable
 from .foreign_manifests import ForeignDeclaration
 
 _ORDER: Final = (
     "about", "docs", "type", "required", "secret", "default", "generate", "chain", "deliver", "as", "name", "own",
     "profile",
 )  # fmt: skip
-_DESCRIBES: Final = ("about", "docs", "type")
-_STAYS: Final = ".env"  # the file in which `migrate` leaves configuration
-_STAYS_OF_PROFILE: Final = ".env.{profile}"
-_OF_ONE_MACHINE: Final = ".env.local"  # programs that read it prefer its values, and prefer `run`'s to both
+_DESCRIPTIVE_KEYS: Final = ("about", "docs", "type")
+_BASE_FILE: Final = ".env"  # the file in which `migrate` leaves configuration
+_PROFILE_FILE: Final = ".env.{profile}"
+_LOCAL_FILE: Final = ".env.local"  # programs that read it prefer its values, and prefer `run`'s to both
 
 
-def staying(prefix: str = "") -> dict[str, str]:
+def list_dotenv_sources(prefix: str = "") -> dict[str, str]:
     """Return the file sources for values that stay in dotenv files, highest precedence first.
 
     A subproject passes a prefix, so that its sources differ from those of the manifests above it.
     """
-    return {f"{prefix}dotenv-of-profile": _STAYS_OF_PROFILE, f"{prefix}dotenv": _STAYS}
+    return {f"{prefix}dotenv-of-profile": _PROFILE_FILE, f"{prefix}dotenv": _BASE_FILE}
 
 
 def is_declarable(name: str) -> bool:
     """Whether a manifest can declare a variable of this name; dotenvx and sops keep data of their own in such files."""
-    return NAME.fullmatch(name) is not None and not name.startswith(("DOTENV_", "sops_")) and not may_be_secret(name)
+    return (
+        VARIABLE_NAME.fullmatch(name) is not None
+        and not name.startswith(("DOTENV_", "sops_"))
+        and not may_be_secret(name)
+    )
 
 
 class VariableDraft:
@@ -67,14 +71,14 @@ class VariableDraft:
         self.is_secret: list[bool] = []  # by its values' looks
         self.optional: list[bool] = []  # by the programs that read it
         self.entry: Ref | None = None  # that has its value, if a reference stands in its place
-        self.stays: set[str] = set()  # the files that have its value, which may stay there unless it is a secret
+        self.may_stay_in: set[str] = set()  # the files that have its value, which may stay there unless it is a secret
         self.files: list[str] = []  # that have its value in the clear
-        self.valued: set[str] = set()  # the files whose programs have a value, and no placeholder
-        self.is_said = False  # whether another tool's manifest has it
+        self.files_with_value: set[str] = set()  # the files whose programs have a value, and no placeholder
+        self.is_declared_elsewhere = False  # whether another tool's manifest has it
         self.is_replaced = False  # whether another program puts the value in the place of what a file has
 
 
-class Drafts:
+class DeclarationDrafts:
     """Collects drafts, strongest source first: a later source only adds to them.
 
     Args:
@@ -86,7 +90,7 @@ class Drafts:
 
     def __init__(self, directory: str) -> None:
         self._directory = directory
-        self._is_migrated = service_of(directory, above=False) is not None  # else comments are a person's
+        self._is_migrated = find_folder_service(directory, above=False) is not None  # else comments are a person's
         self._is_moved = False
         self._paths: set[str] = set()  # that were read
         self._drafts: dict[str, VariableDraft] = {}
@@ -96,17 +100,17 @@ class Drafts:
     def __len__(self) -> int:
         return len(self._drafts)
 
-    def said(self, file: str, said: ForeignDeclaration) -> None:
+    def add_foreign_declaration(self, file: str, foreign: ForeignDeclaration) -> None:
         """Add a declaration from another tool's manifest; a later one only adds descriptions."""
-        draft = self._found(said.variable, f"{file}:{said.line}")
-        for key, value in said.keys.items():
-            if not draft.is_said or key in _DESCRIBES:
+        draft = self._record_occurrence(foreign.variable, f"{file}:{foreign.line}")
+        for key, value in foreign.keys.items():
+            if not draft.is_declared_elsewhere or key in _DESCRIPTIVE_KEYS:
                 draft.keys.setdefault(key, value)
-        draft.is_said = True
-        for rule, group in said.groups:
-            self.groups.setdefault(group, {}).setdefault(rule, []).append(said.variable)
+        draft.is_declared_elsewhere = True
+        for rule, group in foreign.groups:
+            self.groups.setdefault(group, {}).setdefault(rule, []).append(foreign.variable)
 
-    def read(self, source: ValueFile, *, example: bool) -> None:
+    def add_value_file(self, source: ValueFile, *, example: bool) -> None:
         """Add the variables of a file of values, unless it has already been read.
 
         Args:
@@ -119,43 +123,43 @@ class Drafts:
             self._paths.add(source.path)
             folder, name = os.path.split(source.path)
             file = name if folder == self._directory else file
-        abouts = _comments(source.raw) if example else {}
-        there = {found.key for found in source.found}
-        references = commented_references(source.raw) if self._is_migrated else ()
-        commented = [each for each in references if each.key not in there]
+        descriptions = _read_comments(source.raw) if example else {}
+        present = {found.key for found in source.found}
+        references = find_commented_references(source.raw) if self._is_migrated else ()
+        commented = [each for each in references if each.key not in present]
         for found in sorted([*source.found, *commented], key=lambda each: each.line or 0):
             name = found.beside or found.key
             if not is_declarable(name):
                 continue
-            draft = self._found(name, f"{source.given}:{found.line}" if found.line else str(source.given))
-            if found.line in abouts:
-                draft.keys.setdefault("about", abouts[found.line])
+            draft = self._record_occurrence(name, f"{source.given}:{found.line}" if found.line else str(source.given))
+            if found.line in descriptions:
+                draft.keys.setdefault("about", descriptions[found.line])
             if is_reference(found.value):
-                self._reference(draft, found.value, file)
+                self._add_reference(draft, found.value, file)
             else:
-                self._value(draft, found, file, example=example)
+                self._add_value(draft, found, file, example=example)
 
-    def _reference(self, draft: VariableDraft, text: str, file: str) -> None:
+    def _add_reference(self, draft: VariableDraft, text: str, file: str) -> None:
         """Record a reference that stands in place of a value."""
         draft.entry = parse(text).ref
-        draft.valued.add(file)
+        draft.files_with_value.add(file)
         self._in_use.append(file)
 
-    def _value(self, draft: VariableDraft, found: Found, file: str, *, example: bool) -> None:
+    def _add_value(self, draft: VariableDraft, found: FoundValue, file: str, *, example: bool) -> None:
         """Record a plaintext value."""
         name = found.beside or found.key
-        if file == _STAYS:
-            draft.stays.add(_STAYS)
-        elif not example and profile_of(file):
-            draft.stays.add(_STAYS_OF_PROFILE)
+        if file == _BASE_FILE:
+            draft.may_stay_in.add(_BASE_FILE)
+        elif not example and parse_profile(file):
+            draft.may_stay_in.add(_PROFILE_FILE)
         if found.value and not example:
             draft.files.append(file)
-        proposed = type_of(name, found.value, example=example)
+        proposed = infer_type(name, found.value, example=example)
         if proposed is not None:
             draft.types.append(proposed)
-        judgement = judge(name, found.value, secret=found.secret, example=example)
-        if judgement.stays and "{{" in found.value and named(name, "") is not True:
-            around = judge(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))  # loaders pass {{…}} on as text
+        judgement = judge_value(name, found.value, secret=found.secret, example=example)
+        if judgement.stays and "{{" in found.value and classify_name(name, "") is not True:
+            around = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))  # loaders pass {{…}} on as text
             judgement = around if around.why_not == "configuration" else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
@@ -163,61 +167,65 @@ class Drafts:
             draft.is_secret.append(False)
         draft.is_replaced |= judgement.stays and not example
         if not example and found.value and judgement.why_not != PLACEHOLDER and not judgement.stays:
-            draft.valued.add(file)
+            draft.files_with_value.add(file)
             if judgement.suspicion is not None:
                 self._in_use.append(file)
 
-    def use(self, place: str, use: Use) -> None:
+    def add_code_read(self, place: str, use: EnvRead) -> None:
         """Record that source code reads a variable."""
-        if is_surrounding(use.name) and use.name not in self._drafts:
+        if is_ambient_variable(use.name) and use.name not in self._drafts:
             return
-        draft = self._found(use.name, place)
+        draft = self._record_occurrence(use.name, place)
         draft.optional.append(use.optional)
         if use.type is not None:
             draft.keys.setdefault("type", use.type)
 
     @property
-    def referred(self) -> Mapping[str, Ref]:
+    def untyped_references(self) -> Mapping[str, Ref]:
         """The entries that files refer to in the place of values, by variable, if no value has shown the type."""
         return {name: draft.entry for name, draft in self._drafts.items() if draft.entry and not draft.types}
 
-    def shaped(self, name: str, value: str) -> None:
+    def add_stored_type(self, name: str, value: str) -> None:
         """Infer a variable's type from its stored value."""
-        if (proposed := type_of(name, value, example=False)) is not None:
+        if (proposed := infer_type(name, value, example=False)) is not None:
             self._drafts[name].types.append(proposed)
 
-    def stored(self, entries: Mapping[str, Ref]) -> None:
+    def set_entries(self, entries: Mapping[str, Ref]) -> None:
         """Note the entries in which a migration stores values, by variable; what it leaves in ``.env`` stays there."""
         self._is_moved = bool(entries)
         for name in entries.keys() & self._drafts.keys():
             self._drafts[name].entry = entries[name]
 
-    def named(self, names: Mapping[str, str]) -> None:
+    def set_entry_names(self, names: Mapping[str, str]) -> None:
         """Note the names of entries that differ from the usual ones, by variable."""
         for variable, name in names.items():
             self._drafts[variable].keys.setdefault("name", name)
 
-    def service(self) -> str | None:
+    def guess_service(self) -> str | None:
         """The service that most references in the place of values name; never one of this program's own."""
-        services = Counter(_base(draft.entry.service, draft.valued) for draft in self._drafts.values() if draft.entry)
+        services = Counter(
+            _strip_profile(draft.entry.service, draft.files_with_value)
+            for draft in self._drafts.values()
+            if draft.entry
+        )
         for service in filter(is_reserved, list(services)):
             del services[service]
         return services.most_common(1)[0][0] if services else None
 
-    def places(self) -> Mapping[str, Sequence[str]]:
+    def list_places(self) -> Mapping[str, Sequence[str]]:
         """The places where each variable was found."""
         return {name: list(dict.fromkeys(draft.places)) for name, draft in self._drafts.items()}
 
-    def files(self, names: Iterable[str]) -> list[str]:
+    def list_plaintext_files(self, names: Iterable[str]) -> list[str]:
         """The files that have values of these variables in the clear."""
         return sorted({file for name in names for file in self._drafts[name].files})
 
     @property
     def profiles(self) -> list[str]:
         """The profiles that have a file of their own."""
-        return sorted({found for file in self.files(self._drafts) if (found := profile_of(file))})
+        return sorted({found for file in self.list_plaintext_files(self._drafts) if (found := parse_profile(file))})
 
-    def declarations(
+    def build_declarations(
         self, service: str | None, *, above: Sequence[str] = (), staying: Mapping[str, str] = MappingProxyType({})
     ) -> dict[str, dict[str, Any]]:
         """The keys of each declaration.
@@ -229,50 +237,55 @@ class Drafts:
         """
         found = {}
         for name, draft in self._drafts.items():
-            if name not in above or draft.valued:
-                found[name] = keys = _keys(name, draft, service)
+            if name not in above or draft.files_with_value:
+                found[name] = keys = _build_keys(name, draft, service)
                 if name in above:
                     keys["own"] = True
-                if (required := self._required(draft)) is not None:
+                if (required := self._infer_required(draft)) is not None:
                     keys["required"] = required
-                sources = [name for name, file in staying.items() if file in draft.stays]
-                is_left = self._is_moved and draft.entry is None and _STAYS in draft.valued
+                sources = [name for name, file in staying.items() if file in draft.may_stay_in]
+                is_left = self._is_moved and draft.entry is None and _BASE_FILE in draft.files_with_value
                 if keys.get("secret") is False or is_left:
-                    if sources and not is_dangerous(name) and _OF_ONE_MACHINE not in draft.valued:
+                    if sources and not is_dangerous(name) and _LOCAL_FILE not in draft.files_with_value:
                         keys.setdefault("chain", ["store", "env", *sources])
-                    elif draft.valued and draft.entry is None:
+                    elif draft.files_with_value and draft.entry is None:
                         keys["required"] = False  # programs read it from a file that is no source
                 found[name] = {key: keys[key] for key in _ORDER if key in keys}
         return found
 
-    def _required(self, draft: VariableDraft) -> list[str] | bool | None:
+    def _infer_required(self, draft: VariableDraft) -> list[str] | bool | None:
         """Infer ``required`` from the dotenv files: a list of profiles, ``False``, or ``None`` if unknown.
 
         Programs run with the file of values that they have: what it lacks, they can do without.
         """
-        if draft.is_replaced and not draft.valued and draft.entry is None and not draft.is_said:
+        if draft.is_replaced and not draft.files_with_value and draft.entry is None and not draft.is_declared_elsewhere:
             return False
-        others = (file for file in self._in_use if profile_of(file) is None)
-        usual = next((file for file in (_STAYS, _OF_ONE_MACHINE) if file in self._in_use), next(others, None))
-        if usual is not None and usual not in draft.valued and draft.entry is None and not draft.is_said:
-            return sorted(filter(None, map(profile_of, draft.valued))) or False
-        only = {profile_of(file) for file in draft.files}
+        others = (file for file in self._in_use if parse_profile(file) is None)
+        usual = next((file for file in (_BASE_FILE, _LOCAL_FILE) if file in self._in_use), next(others, None))
+        if (
+            usual is not None
+            and usual not in draft.files_with_value
+            and draft.entry is None
+            and not draft.is_declared_elsewhere
+        ):
+            return sorted(filter(None, map(parse_profile, draft.files_with_value))) or False
+        only = {parse_profile(file) for file in draft.files}
         is_all = len(draft.places) == len(draft.files)  # no other file mentions it
         return sorted(filter(None, only)) if is_all and None not in only and only < set(self.profiles) else None
 
-    def _found(self, name: str, place: str) -> VariableDraft:
+    def _record_occurrence(self, name: str, place: str) -> VariableDraft:
         draft = self._drafts.setdefault(name, VariableDraft())
         draft.places.append(place)
         return draft
 
 
-def _base(service: str, files: Iterable[str]) -> str:
+def _strip_profile(service: str, files: Iterable[str]) -> str:
     """A project's service, without the profile that one of these files is for."""
     base, _, profile = service.rpartition("/")
-    return base if base and profile in map(profile_of, files) else service
+    return base if base and profile in map(parse_profile, files) else service
 
 
-def _keys(name: str, draft: VariableDraft, service: str | None) -> dict[str, Any]:
+def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[str, Any]:
     keys = dict(draft.keys)
     if any(draft.is_secret):
         keys.pop("secret", None)  # the value looks like one, whatever another manifest sets
@@ -283,7 +296,9 @@ def _keys(name: str, draft: VariableDraft, service: str | None) -> dict[str, Any
     if not _is_secret(name, draft, keys.get("type")):
         keys.setdefault("secret", False)
     here = draft.entry is not None and draft.entry.service == service
-    entry = draft.entry.name if draft.entry is not None and here else name_of(service or "", name)  # as `migrate` does
+    entry = (
+        draft.entry.name if draft.entry is not None and here else name_for_variable(service or "", name)
+    )  # as `migrate` does
     if entry != entry_name(name):
         keys.setdefault("name", entry)
     if keys.get("required") is True:
@@ -297,20 +312,26 @@ def _is_secret(name: str, draft: VariableDraft, kind: Any) -> bool:
         return False
     if draft.is_secret or draft.entry is not None:
         return any(draft.is_secret) or draft.entry is not None
-    if kind in _PLAIN:
-        return named(name, "") is True
+    if kind in _NON_SECRET_TYPES:
+        return classify_name(name, "") is True
     # if only the name is known, a URL may hold a password
-    return _URL.search(name) is not None or named(name, "") is not False
+    return _URL.search(name) is not None or classify_name(name, "") is not False
 
 
 _WITH_PASSWORD: Final = re.compile(r"://[^\s/?#@]*:[^\s/?#@]+@")  # of which an example shows that there is one
-_PLAIN: Final = ("bool", "port", "host", "email", "path")  # types of which nothing is secret, unless its name says so
+_NON_SECRET_TYPES: Final = (
+    "bool",
+    "port",
+    "host",
+    "email",
+    "path",
+)  # types of which nothing is secret, unless its name says so
 _URL: Final = re.compile(r"(?i)(?:url|uri|dsn)s?\Z")
 
 
-def _comments(raw: bytes) -> dict[int | None, str]:
+def _read_comments(raw: bytes) -> dict[int | None, str]:
     """The comment above each line of an example file, unless it may hold a value."""
-    abouts: dict[int | None, str] = {}
+    descriptions: dict[int | None, str] = {}
     above: list[str] = []
     for number, line in enumerate(raw.decode("utf-8", "replace").splitlines(), 1):
         text = line.strip()
@@ -319,12 +340,12 @@ def _comments(raw: bytes) -> dict[int | None, str]:
         else:
             about = " ".join(filter(None, above))
             if text and about and len(about) <= 120 and not _may_hold_a_value(about):
-                abouts[number] = about
+                descriptions[number] = about
             above = []
-    return abouts
+    return descriptions
 
 
 def _may_hold_a_value(text: str) -> bool:
     if "=" in text or "@" in text or not any(each.isalpha() for each in text):
         return True
-    return any(may_be_secret(word) or judge("", word).suspicion is not None for word in text.split())
+    return any(may_be_secret(word) or judge_value("", word).suspicion is not None for word in text.split())

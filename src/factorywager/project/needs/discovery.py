@@ -10,22 +10,22 @@ from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline, Flow
-from ...flow.progress import OnProgress, ignore
+from ...flow.progress import OnProgress, ignore_progress
 from ...formats import dotenv, shell
 from .. import value_files
 from ..dotenv.file_names import is_copy, is_example
-from ..location import NAME
+from ..location import MANIFEST_NAME
 from . import foreign_manifests, varlock, wrangler
-from .declaration_drafts import Drafts
-from .env_reads.languages import is_compose, reader
-from .usage import used, uses_in
+from .declaration_drafts import DeclarationDrafts
+from .env_reads.languages import find_reader, is_compose
+from .usage import find_env_reads, find_reads_in_file
 
 
-class _Peer(NamedTuple):
+class _ForeignFormat(NamedTuple):
     """The functions that read another tool's manifest, and the files that it includes."""
 
     read: Callable[[bytes, str], Iterator[foreign_manifests.ForeignDeclaration]]
-    includes: Callable[[bytes, str], Sequence[foreign_manifests.Included]]
+    includes: Callable[[bytes, str], Sequence[foreign_manifests.IncludedFile]]
 
 
 _DIRENV: Final = ".envrc"
@@ -33,21 +33,23 @@ _DIRENV: Final = ".envrc"
 _LOADS: Final = re.compile(
     rb"(?m)^[ \t]*(?:dotenv|source_env)(?P<maybe>_if_exists)?[ \t]+(?P<mark>[\"']?)(?P<path>[^\s\"'$`;#]+)(?P=mark)"
 )
-_PEERS: Final = {
-    foreign_manifests.SECRETSPEC: _Peer(foreign_manifests.secretspec, foreign_manifests.extended),
-    foreign_manifests.FNOX: _Peer(foreign_manifests.fnox, foreign_manifests.imported),
-    varlock.VARLOCK: _Peer(varlock.varlock, varlock.imports),
-    **dict.fromkeys(wrangler.FILES, _Peer(wrangler.wrangler, wrangler.includes)),
+_FOREIGN_FORMATS: Final = {
+    foreign_manifests.SECRETSPEC: _ForeignFormat(
+        foreign_manifests.read_secretspec, foreign_manifests.list_secretspec_extends
+    ),
+    foreign_manifests.FNOX: _ForeignFormat(foreign_manifests.read_fnox, foreign_manifests.list_fnox_imports),
+    varlock.VARLOCK: _ForeignFormat(varlock.read_varlock, varlock.list_imports),
+    **dict.fromkeys(wrangler.FILES, _ForeignFormat(wrangler.read_wrangler, wrangler.list_includes)),
 }
 
 
-def collect(
+def discover_variables(
     directory: str,
     files: Sequence[str],
     deadline: Deadline,
-    passed_over: Callable[[str, FactoryWagerError], None],
-    progress: OnProgress = ignore,
-) -> Flow[Drafts]:
+    on_skip: Callable[[str, FactoryWagerError], None],
+    progress: OnProgress = ignore_progress,
+) -> Flow[DeclarationDrafts]:
     """Collect the variables of a project, with their properties.
 
     Args:
@@ -58,52 +60,56 @@ def collect(
     Raises:
         NotFoundError, AccessDeniedError, CorruptError, ArgumentValueError: a file that the user named cannot be read.
     """
-    drafts = Drafts(directory)
-    for path in files or _at_hand(directory):
+    drafts = DeclarationDrafts(directory)
+    for path in files or _list_candidate_files(directory):
         try:
-            yield from _file(drafts, path, deadline, passed_over)
+            yield from _add_file(drafts, path, deadline, on_skip)
         except FactoryWagerError as error:
             if files:
                 raise
-            passed_over(path, error)
+            on_skip(path, error)
     if not files:
-        for each in used(directory, passed_over, progress):
+        for each in find_env_reads(directory, on_skip, progress):
             if not each.project:
-                drafts.use(each.place, each.use)
+                drafts.add_code_read(each.place, each.use)
     return drafts
 
 
-def _at_hand(directory: str) -> Iterator[str]:
+def _list_candidate_files(directory: str) -> Iterator[str]:
     """The manifests and the files of values, the most informative first."""
-    there = sorted(each.name for each in Path(directory).iterdir() if each.is_file() and not each.is_symlink())
-    yield from (_shown(directory, name) for name in _PEERS if name in there)
-    values = [name for name in there if dotenv.recognizes(name) and name not in _PEERS and not is_copy(name)]
-    yield from (_shown(directory, name) for name in sorted(values, key=lambda name: not is_example(name)))
-    yield from (_shown(directory, name) for name in there if name == _DIRENV)
+    present = sorted(each.name for each in Path(directory).iterdir() if each.is_file() and not each.is_symlink())
+    yield from (_format_path(directory, name) for name in _FOREIGN_FORMATS if name in present)
+    values = [
+        name for name in present if dotenv.recognizes(name) and name not in _FOREIGN_FORMATS and not is_copy(name)
+    ]
+    yield from (_format_path(directory, name) for name in sorted(values, key=lambda name: not is_example(name)))
+    yield from (_format_path(directory, name) for name in present if name == _DIRENV)
 
 
-def _shown(directory: str, name: str) -> str:
+def _format_path(directory: str, name: str) -> str:
     return name if directory == os.path.realpath(os.curdir) else str(Path(directory, name))
 
 
-def _file(
-    drafts: Drafts, path: str, deadline: Deadline, passed_over: Callable[[str, FactoryWagerError], None]
+def _add_file(
+    drafts: DeclarationDrafts, path: str, deadline: Deadline, on_skip: Callable[[str, FactoryWagerError], None]
 ) -> Flow[None]:
     name = Path(path).name
-    if name in _PEERS:
-        yield from _peer(drafts, name, path, deadline, passed_over)
+    if name in _FOREIGN_FORMATS:
+        yield from _add_foreign_manifest(drafts, name, path, deadline, on_skip)
     elif name == _DIRENV:
-        yield from _script(drafts, path, deadline, passed_over)
-    elif is_compose(name) or (not dotenv.recognizes(name) and name != NAME and reader(name, "") is not None):
-        yield from value_files.raw(path, deadline)  # reports what cannot be read
-        for use in uses_in(path):
-            drafts.use(f"{path}:{use.line}", use)
+        yield from _add_direnv_script(drafts, path, deadline, on_skip)
+    elif is_compose(name) or (
+        not dotenv.recognizes(name) and name != MANIFEST_NAME and find_reader(name, "") is not None
+    ):
+        yield from value_files.read_raw(path, deadline)  # reports what cannot be read
+        for use in find_reads_in_file(path):
+            drafts.add_code_read(f"{path}:{use.line}", use)
     else:
-        drafts.read((yield from value_files.read(path, None, deadline)), example=is_example(name))
+        drafts.add_value_file((yield from value_files.read_value_file(path, None, deadline)), example=is_example(name))
 
 
-def _script(
-    drafts: Drafts, path: str, deadline: Deadline, passed_over: Callable[[str, FactoryWagerError], None]
+def _add_direnv_script(
+    drafts: DeclarationDrafts, path: str, deadline: Deadline, on_skip: Callable[[str, FactoryWagerError], None]
 ) -> Flow[None]:
     """Take the variables that direnv's script sets and reads, then those of the files that it loads."""
     waiting, seen = [path], set()
@@ -113,16 +119,16 @@ def _script(
             continue
         seen.add(real)
         try:
-            source = yield from value_files.read(file, None, deadline)
+            source = yield from value_files.read_value_file(file, None, deadline)
         except FactoryWagerError as error:
             if file == path:
                 raise
-            passed_over(file, error)
+            on_skip(file, error)
             continue
-        drafts.read(source, example=False)
+        drafts.add_value_file(source, example=False)
         if source.format is not None and source.format.name == shell.name:
-            for use in uses_in(file):
-                drafts.use(f"{file}:{use.line}", use)
+            for use in find_reads_in_file(file):
+                drafts.add_code_read(f"{file}:{use.line}", use)
             for found in _LOADS.finditer(source.raw):
                 other = os.path.normpath(os.path.join(os.path.dirname(file), os.fsdecode(found["path"])))
                 other = os.path.join(other, _DIRENV) if os.path.isdir(other) else other
@@ -130,11 +136,15 @@ def _script(
                     waiting.append(other)
 
 
-def _peer(
-    drafts: Drafts, name: str, path: str, deadline: Deadline, passed_over: Callable[[str, FactoryWagerError], None]
+def _add_foreign_manifest(
+    drafts: DeclarationDrafts,
+    name: str,
+    path: str,
+    deadline: Deadline,
+    on_skip: Callable[[str, FactoryWagerError], None],
 ) -> Flow[None]:
     """Take the variables of a tool's manifest, then those of the manifests that it includes, which count less."""
-    peer, waiting, seen = _PEERS[name], [foreign_manifests.Included(path)], set()
+    foreign_format, waiting, seen = _FOREIGN_FORMATS[name], [foreign_manifests.IncludedFile(path)], set()
     while waiting:
         included = waiting.pop(0)
         file = os.path.join(included.path, name) if os.path.isdir(included.path) else included.path
@@ -142,14 +152,14 @@ def _peer(
             continue
         seen.add(real)
         try:
-            raw = yield from value_files.raw(file, deadline)
-            for said in peer.read(raw, file):
-                if not included.only or said.variable in included.only:
-                    drafts.said(file, said)
+            raw = yield from value_files.read_raw(file, deadline)
+            for declaration in foreign_format.read(raw, file):
+                if not included.only or declaration.variable in included.only:
+                    drafts.add_foreign_declaration(file, declaration)
             folder = os.path.dirname(file)
-            for each in peer.includes(raw, file):
+            for each in foreign_format.includes(raw, file):
                 waiting.append(each._replace(path=os.path.normpath(os.path.join(folder, each.path))))
         except FactoryWagerError as error:
             if file == path:
                 raise
-            passed_over(file, error)
+            on_skip(file, error)

@@ -10,17 +10,23 @@ from typing import Any, Final
 
 from ...errors import CorruptError
 from ...model.named_tuple import NamedTuple
-from ..manifest.tree import ValueTree, parse
-from .env_reads.use import NAME
+from ..manifest.tree import ValueTree, parse_manifest
+from .env_reads.use import VARIABLE_NAME
 
 SECRETSPEC: Final = "secretspec.toml"
 FNOX: Final = "fnox.toml"
 
 # the kinds of values that secretspec generates, and their names in our manifest
-_MADE: Final = {"password": "password", "hex": "hex", "base64": "base64", "uuid": "uuid", "rsa_private_key": "rsa"}
+_GENERATED_KINDS: Final = {
+    "password": "password",
+    "hex": "hex",
+    "base64": "base64",
+    "uuid": "uuid",
+    "rsa_private_key": "rsa",
+}
 
 
-class Included(NamedTuple):
+class IncludedFile(NamedTuple):
     """Another file whose declarations a file takes over.
 
     Attributes:
@@ -45,20 +51,23 @@ class ForeignDeclaration(NamedTuple):
     groups: Sequence[tuple[str, str]] = ()
 
 
-def secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
+def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """``[profiles.NAME]`` tables, of which ``default`` holds below the others (secretspec.dev, "Declarative")."""
-    tree = _tree(raw, file)
-    profiles = {name: _of_profile(_tables(table)) for name, table in _tables(tree.values.get("profiles")).items()}
+    tree = _parse_toml(raw, file)
+    profiles = {
+        name: _read_profile(_select_tables(table))
+        for name, table in _select_tables(tree.values.get("profiles")).items()
+    }
     base = profiles.get("default", {})
     for name in dict.fromkeys(each for table in profiles.values() for each in table):
-        if not NAME.fullmatch(name):
+        if not VARIABLE_NAME.fullmatch(name):
             continue
-        keys: dict[str, Any] = _of_secretspec(base[name]) if name in base else {"required": False}
+        keys: dict[str, Any] = _convert_secretspec(base[name]) if name in base else {"required": False}
         others: dict[str, Any] = {
-            profile: {"required": _is_required(said)}
+            profile: {"required": _is_required(entry)}
             for profile, table in profiles.items()
-            if profile != "default" and (said := table.get(name)) is not None
-            if _is_required(said) != keys.get("required", True)
+            if profile != "default" and (entry := table.get(name)) is not None
+            if _is_required(entry) != keys.get("required", True)
         }
         abouts = [table.get(name, {}).get("description") for table in profiles.values()]
         about = next((each for each in abouts if isinstance(each, str)), None)
@@ -66,95 +75,95 @@ def secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
             keys["about"] = about
         if others:
             keys["profile"] = others
-        groups = _groups(base.get(name, {}))
+        groups = _read_groups(base.get(name, {}))
         if groups:
             keys.pop("required", None)  # the rule decides
         where = next(profile for profile, table in profiles.items() if name in table)
         yield ForeignDeclaration(name, tree.place(("profiles", where, name)).line, keys, groups)
 
 
-def extended(raw: bytes, file: str) -> list[Included]:
+def list_secretspec_extends(raw: bytes, file: str) -> list[IncludedFile]:
     """The files that ``extends`` names (secretspec.dev, "Configuration inheritance")."""
-    return _included(_tables(_tree(raw, file).values).get("project", {}).get("extends"))
+    return _parse_includes(_select_tables(_parse_toml(raw, file).values).get("project", {}).get("extends"))
 
 
-def _of_profile(table: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+def _read_profile(table: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     """A profile's secrets; each has the keys of the table ``defaults``, unless it sets its own."""
     shared = {key: each for key, each in table.get("defaults", {}).items() if key in ("required", "default")}
-    return {name: {**shared, **said} for name, said in table.items() if name != "defaults"}
+    return {name: {**shared, **entry} for name, entry in table.items() if name != "defaults"}
 
 
-def _of_secretspec(said: Mapping[str, Any]) -> dict[str, Any]:
-    keys: dict[str, Any] = {} if _is_required(said) else {"required": False}
-    if said.get("as_path") is True:
+def _convert_secretspec(entry: Mapping[str, Any]) -> dict[str, Any]:
+    keys: dict[str, Any] = {} if _is_required(entry) else {"required": False}
+    if entry.get("as_path") is True:
         keys["as"] = {}
-    if said.get("generate") and said.get("type") in _MADE:
-        keys["generate"] = {"kind": _MADE[said["type"]]}
+    if entry.get("generate") and entry.get("type") in _GENERATED_KINDS:
+        keys["generate"] = {"kind": _GENERATED_KINDS[entry["type"]]}
     return keys
 
 
-def _is_required(said: Mapping[str, Any]) -> bool:
+def _is_required(entry: Mapping[str, Any]) -> bool:
     """Whether a value is required by itself; a table names groups."""
-    return said.get("required", True) is True and "default" not in said
+    return entry.get("required", True) is True and "default" not in entry
 
 
-def _groups(said: Mapping[str, Any]) -> list[tuple[str, str]]:
+def _read_groups(entry: Mapping[str, Any]) -> list[tuple[str, str]]:
     """``required = { exactly_one = "NAME" }``, or several names (secretspec 0.17)."""
     found = []
-    for rule, names in (said["required"] if isinstance(said.get("required"), Mapping) else {}).items():
+    for rule, names in (entry["required"] if isinstance(entry.get("required"), Mapping) else {}).items():
         if rule in ("exactly_one", "at_least_one"):
             found += [(rule, str(name)) for name in (names if isinstance(names, list) else [names])]
     return found
 
 
-def fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
+def read_fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """``[secrets]`` and ``[profiles.NAME.secrets]`` (fnox.jdx.dev, "Configuration")."""
-    tree = _tree(raw, file)
+    tree = _parse_toml(raw, file)
     seen: set[str] = set()
     tables: list[tuple[tuple[str, ...], Any]] = [((), tree.values.get("secrets"))]
-    for profile, inner in _tables(tree.values.get("profiles")).items():
+    for profile, inner in _select_tables(tree.values.get("profiles")).items():
         tables.append((("profiles", profile), inner.get("secrets")))
     for above, table in tables:
-        for name, said in table.items() if isinstance(table, Mapping) else ():
-            if name in seen or not NAME.fullmatch(name):
+        for name, entry in table.items() if isinstance(table, Mapping) else ():
+            if name in seen or not VARIABLE_NAME.fullmatch(name):
                 continue
             seen.add(name)
-            keys = _of_fnox(said if isinstance(said, Mapping) else {})
+            keys = _convert_fnox(entry if isinstance(entry, Mapping) else {})
             if above:
                 keys["required"] = False  # in the other profiles
             yield ForeignDeclaration(name, tree.place((*above, "secrets", name)).line, keys)
 
 
-def imported(raw: bytes, file: str) -> list[Included]:
+def list_fnox_imports(raw: bytes, file: str) -> list[IncludedFile]:
     """The files that ``import`` names (fnox.jdx.dev, "Configuration")."""
-    return _included(_tree(raw, file).values.get("import"))
+    return _parse_includes(_parse_toml(raw, file).values.get("import"))
 
 
-def _included(paths: object) -> list[Included]:
-    return [Included(each) for each in (paths if isinstance(paths, list) else [paths]) if isinstance(each, str)]
+def _parse_includes(paths: object) -> list[IncludedFile]:
+    return [IncludedFile(each) for each in (paths if isinstance(paths, list) else [paths]) if isinstance(each, str)]
 
 
-def _of_fnox(said: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_fnox(entry: Mapping[str, Any]) -> dict[str, Any]:
     keys: dict[str, Any] = {}
-    if isinstance(said.get("description"), str):
-        keys["about"] = said["description"]
-    if "default" in said or said.get("if_missing") in ("warn", "ignore"):
+    if isinstance(entry.get("description"), str):
+        keys["about"] = entry["description"]
+    if "default" in entry or entry.get("if_missing") in ("warn", "ignore"):
         keys["required"] = False
-    if said.get("env") is False:
+    if entry.get("env") is False:
         keys["deliver"] = "get"
-    if said.get("as_file") is True:
+    if entry.get("as_file") is True:
         keys["as"] = {}
     return keys
 
 
-def _tree(raw: bytes, file: str) -> ValueTree:
-    tree = parse(raw, file)
+def _parse_toml(raw: bytes, file: str) -> ValueTree:
+    tree = parse_manifest(raw, file)
     if not isinstance(tree, ValueTree):
         raise CorruptError(str(tree), hint="fix the file, or choose which files to read (sources=)")
     return tree
 
 
-def _tables(value: object) -> dict[str, Any]:
+def _select_tables(value: object) -> dict[str, Any]:
     """Those of a table's values that are tables."""
     if not isinstance(value, Mapping):
         return {}

@@ -12,11 +12,11 @@ from ...errors import ConflictError
 from ...model.named_tuple import NamedTuple
 from ...model.settings import DEFAULT_SERVICE
 from ...stores.team.file import FILE as TEAM_FILE
-from ..location import NAME, PYPROJECT
-from ..manifest.team_source import with_team
-from ..manifest.writing import declaration, key, value
-from ..manifest_file import manifest_in, reject_other_branch
-from .declaration_drafts import Drafts, staying
+from ..location import MANIFEST_NAME, PYPROJECT
+from ..manifest.team_source import add_team_source
+from ..manifest.writing import format_declaration, format_toml_key, format_toml_value
+from ..manifest_file import find_manifest_in, reject_other_branch
+from .declaration_drafts import DeclarationDrafts, list_dotenv_sources
 
 if TYPE_CHECKING:
     from ..manifest.compiled import Manifest
@@ -25,10 +25,10 @@ _HEAD: Final = """\
 # Declares the environment variables that this project needs. It contains no secret values, so commit it.
 # Run `fw check` to find missing values and `fw setup` to enter them.
 """
-_ODD: Final = re.compile(r"[^A-Za-z0-9_-]+")
+_INVALID_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9_-]+")
 
 
-class Initial(NamedTuple):
+class InitialManifest(NamedTuple):
     """A manifest that is to be written.
 
     Attributes:
@@ -60,78 +60,87 @@ class Initial(NamedTuple):
         """The variables that are not secrets, and whose values only this folder's own files have."""
         return [
             name
-            for name, said in self.declarations.items()
-            if said.get("required", True)
-            and said.get("secret") is False
-            and "default" not in said
-            and not self.staying.keys().isdisjoint(said.get("chain", ()))
+            for name, keys in self.declarations.items()
+            if keys.get("required", True)
+            and keys.get("secret") is False
+            and "default" not in keys
+            and not self.staying.keys().isdisjoint(keys.get("chain", ()))
         ]
 
     @property
     def text(self) -> str:
         """The manifest's text."""
-        lines = ["[project]", f"name = {value(self.project)}"]
+        lines = ["[project]", f"name = {format_toml_value(self.project)}"]
         if self.service not in (None, self.project):
-            lines.append(f"service = {value(self.service)}")
+            lines.append(f"service = {format_toml_value(self.service)}")
         parts = [_HEAD, "\n".join(lines) + "\n"]
-        named = [name for said in self.declarations.values() for name in said.get("profile", {})]
-        named += [name for said in self.declarations.values() for name in _profiles_in(said.get("required"))]
+        named = [name for keys in self.declarations.values() for name in keys.get("profile", {})]
+        named += [name for keys in self.declarations.values() for name in _list_required_profiles(keys.get("required"))]
         profiles = dict.fromkeys([*named, *self.profiles])
         if profiles:
-            parts.append("".join(f'[profiles.{key(name)}]\ninherits = ["default"]\n' for name in profiles))
-        asked = {source for said in self.declarations.values() for source in said.get("chain", ())}
+            parts.append("".join(f'[profiles.{format_toml_key(name)}]\ninherits = ["default"]\n' for name in profiles))
+        asked = {source for keys in self.declarations.values() for source in keys.get("chain", ())}
         for source, file in self.staying.items():
             if source in asked:
                 parts.append(
                     f"# Values that are not in the store are read from {file}.\n[sources.{source}]\nkind = "
                     f'"file"\npath = "{file}"\n'
                 )
-        parts += [declaration(name, said) for name, said in self.declarations.items()]
+        parts += [format_declaration(name, keys) for name, keys in self.declarations.items()]
         if self.groups:
-            parts.append("[groups]\n" + "".join(f"{key(name)} = {value(rule)}\n" for name, rule in self.groups.items()))
+            parts.append(
+                "[groups]\n"
+                + "".join(
+                    f"{format_toml_key(name)} = {format_toml_value(rule)}\n" for name, rule in self.groups.items()
+                )
+            )
         text = "\n".join(parts)
-        return with_team(text) if self.has_team else text
+        return add_team_source(text) if self.has_team else text
 
 
-def _profiles_in(required: Any) -> list[str]:
+def _list_required_profiles(required: Any) -> list[str]:
     return required if isinstance(required, list) else []
 
 
-def refuse_existing(directory: str) -> None:
+def reject_existing_manifest(directory: str) -> None:
     """Check that a directory has no manifest yet.
 
     Raises:
         ConflictError: the directory has a manifest, on this branch or another.
     """
     reject_other_branch(directory)
-    there = manifest_in(directory)
-    if there is not None:
-        table = f"a [{'.'.join(there.below)}] table in " if there.below else ""
+    existing = find_manifest_in(directory)
+    if existing is not None:
+        table = f"a [{'.'.join(existing.below)}] table in " if existing.below else ""
         raise ConflictError(
-            f"{directory} already has {table}{PYPROJECT if there.below else NAME}",
+            f"{directory} already has {table}{PYPROJECT if existing.below else MANIFEST_NAME}",
             hint="run `fw add NAME` to declare a variable, or `fw check --code` to find undeclared ones",
         )
 
 
-def part_of(above: Manifest, directory: str) -> str | None:
+def name_subproject_service(above: Manifest, directory: str) -> str | None:
     """Return a service for a subproject, which keeps its entries apart from those of other subprojects."""
-    part = _ODD.sub("-", os.path.basename(directory).lower()).strip("-")
+    part = _INVALID_CHARACTERS.sub("-", os.path.basename(directory).lower()).strip("-")
     return f"{above.service}.{part}" if part else None
 
 
-def initial(directory: str, drafts: Drafts, service: str | None, *, above: Sequence[str] | None = None) -> Initial:
+def build_initial_manifest(
+    directory: str, drafts: DeclarationDrafts, service: str | None, *, above: Sequence[str] | None = None
+) -> InitialManifest:
     """The manifest to write.
 
     Args:
         service: the one that the user named, or that is proposed for this directory.
         above: the variables that manifests above declare; ``None`` if there are no such manifests.
     """
-    path = os.path.join(directory, NAME)
+    path = os.path.join(directory, MANIFEST_NAME)
     last = "" if service == DEFAULT_SERVICE else (service or "").rpartition("/")[2].rpartition(".")[2]
-    name = _ODD.sub("-", last or os.path.basename(directory)).strip("-") or "project"
-    sources = staying("" if above is None else f"{name}-")
-    declarations = drafts.declarations(service or name, above=above or (), staying=sources)
-    files = drafts.files(each for each, keys in declarations.items() if keys.get("secret", True))
+    name = _INVALID_CHARACTERS.sub("-", last or os.path.basename(directory)).strip("-") or "project"
+    sources = list_dotenv_sources("" if above is None else f"{name}-")
+    declarations = drafts.build_declarations(service or name, above=above or (), staying=sources)
+    files = drafts.list_plaintext_files(each for each, keys in declarations.items() if keys.get("secret", True))
     has_team = os.path.isfile(os.path.join(directory, TEAM_FILE))
-    places = drafts.places()
-    return Initial(path, name, service, sources, declarations, places, drafts.groups, files, drafts.profiles, has_team)
+    places = drafts.list_places()
+    return InitialManifest(
+        path, name, service, sources, declarations, places, drafts.groups, files, drafts.profiles, has_team
+    )

@@ -9,25 +9,25 @@ from contextlib import suppress
 from typing import Final
 
 from ...errors import CorruptError, FactoryWagerError
-from ...flow.progress import OnProgress, Progress, ignore
+from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
 from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
-from ...scan.exclusions import GITS, OURS, ScanRules
+from ...scan.exclusions import FWIGNORE, GITIGNORE, ScanRules
 from ...scan.finding import Findings
 from ...transports.files.descriptor import is_link
-from ...transports.files.reading import read_found
-from ..location import LOCAL, NAME, PYPROJECT
+from ...transports.files.reading import read_regular_file
+from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..manifest.compiled import Manifest
-from ..manifest.composing import inputs
+from ..manifest.composing import list_inputs
 from .env_reads import compose
-from .env_reads.languages import is_compose, reader
-from .env_reads.use import Use, is_surrounding
+from .env_reads.languages import find_reader, is_compose
+from .env_reads.use import EnvRead, is_ambient_variable
 
-_LARGEST: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
+_MAX_BYTES: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
 
 # Directories that tools make, or that hold other projects' programs.
-_NOT_OURS: Final = frozenset(
+_SKIPPED_DIRECTORIES: Final = frozenset(
     {
         "node_modules",
         "bower_components",
@@ -42,7 +42,7 @@ _NOT_OURS: Final = frozenset(
 )
 
 
-class Used(NamedTuple):
+class LocatedRead(NamedTuple):
     """One read of a variable.
 
     Attributes:
@@ -51,7 +51,7 @@ class Used(NamedTuple):
     """
 
     file: str
-    use: Use
+    use: EnvRead
     project: str = ""
 
     @property
@@ -59,9 +59,9 @@ class Used(NamedTuple):
         return f"{self.file}:{self.use.line}"
 
 
-def used(
-    directory: str, skip: Callable[[str, FactoryWagerError], None], progress: OnProgress = ignore
-) -> Iterator[Used]:
+def find_env_reads(
+    directory: str, skip: Callable[[str, FactoryWagerError], None], progress: OnProgress = ignore_progress
+) -> Iterator[LocatedRead]:
     """Every read in the files below a directory, in their order, without hidden directories and git's ignored files.
 
     Args:
@@ -69,8 +69,8 @@ def used(
     """
     count = 0
     skipped: set[str] = set()  # several Compose files may include the same one
-    rules = ScanRules((), (GITS, OURS), Findings())
-    rules.starts(directory)
+    rules = ScanRules((), (GITIGNORE, FWIGNORE), Findings())
+    rules.set_root(directory)
     waiting = [(directory, "")]
     while waiting:
         here, project = waiting.pop()
@@ -80,9 +80,9 @@ def used(
         except OSError:
             continue
         names = {entry.name for entry in entries}
-        if here != directory and _is_not_ours(here, names):
+        if here != directory and _is_skipped_directory(here, names):
             continue
-        rules.enters(here, names)
+        rules.enter_directory(here, names)
         if here != directory and has_manifest(here, names):
             project = os.path.relpath(here, directory)
         below = []
@@ -90,15 +90,18 @@ def used(
             if is_link(entry):
                 continue
             if entry.is_dir():
-                if not entry.name.startswith(".") and not rules.leave_out(entry.path, True):
+                if not entry.name.startswith(".") and not rules.check_excluded(entry.path, True):
                     below.append((entry.path, project))
-            elif entry.is_file() and not rules.leave_out(entry.path, False):
+            elif entry.is_file() and not rules.check_excluded(entry.path, False):
                 count += 1
                 progress(Progress("scanning source code", count))
-                for path in [entry.path, *(_included(entry.path) if is_compose(entry.name) else ())]:
+                for path in [entry.path, *(_list_included(entry.path) if is_compose(entry.name) else ())]:
                     shown = os.path.relpath(path, directory)
                     try:
-                        yield from (Used(shown, use, project) for use in uses_in(path, is_included=path != entry.path))
+                        yield from (
+                            LocatedRead(shown, use, project)
+                            for use in find_reads_in_file(path, is_included=path != entry.path)
+                        )
                     except CorruptError as error:
                         if path not in skipped:
                             skip(shown, error)
@@ -106,16 +109,16 @@ def used(
         waiting += reversed(below)
 
 
-def _included(path: str) -> Iterator[str]:
+def _list_included(path: str) -> Iterator[str]:
     """The files that a compose file names, except those whose own name shows that they are compose files."""
-    with suppress(OSError, CorruptError):  # `uses_in` reports invalid YAML
-        for each in compose.included(decode_yaml(read_found(path, _LARGEST)), path):
+    with suppress(OSError, CorruptError):  # `find_reads_in_file` reports invalid YAML
+        for each in compose.list_included_files(decode_yaml(read_regular_file(path, _MAX_BYTES)), path):
             other = os.path.normpath(os.path.join(os.path.dirname(path), each))
             if os.path.isfile(other) and not is_compose(os.path.basename(other)):
                 yield other
 
 
-def uses_in(path: str, *, is_included: bool = False) -> Iterator[Use]:
+def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvRead]:
     """Every read in one file; none in a file without a reader.
 
     Args:
@@ -126,41 +129,42 @@ def uses_in(path: str, *, is_included: bool = False) -> Iterator[Use]:
     """
     name = os.path.basename(path)
     try:
-        raw = read_found(path, _LARGEST + 1)
+        raw = read_regular_file(path, _MAX_BYTES + 1)
     except OSError:
         return
     if is_included or is_compose(name):
-        if len(raw) > _LARGEST:
-            raise CorruptError(f"{name} is larger than {_LARGEST:,} bytes")
+        if len(raw) > _MAX_BYTES:
+            raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
         yield from compose.uses(decode_yaml(raw), name)
         return
-    if len(raw) > _LARGEST or b"\0" in raw[:1024]:
+    if len(raw) > _MAX_BYTES or b"\0" in raw[:1024]:
         return
     text = raw.decode("utf-8", "replace").replace("\r\n", "\n").removeprefix("\ufeff")
-    read = reader(name, text[:200])
+    read = find_reader(name, text[:200])
     if read is not None:
         yield from read(text)
 
 
 def has_manifest(directory: str, names: set[str]) -> bool:
     """Whether a directory with files of these names has a manifest."""
-    if NAME in names or LOCAL in names:
+    if MANIFEST_NAME in names or LOCAL_MANIFEST_NAME in names:
         return True
     if PYPROJECT not in names:
         return False
     try:
         return (
-            re.search(rb"(?m)^\[tool\.factorywager[\].]", read_found(f"{directory}/{PYPROJECT}", _LARGEST)) is not None
+            re.search(rb"(?m)^\[tool\.factorywager[\].]", read_regular_file(f"{directory}/{PYPROJECT}", _MAX_BYTES))
+            is not None
         )
     except OSError:
         return False
 
 
-def _is_not_ours(directory: str, names: set[str]) -> bool:
-    return os.path.basename(directory) in _NOT_OURS or "pyvenv.cfg" in names
+def _is_skipped_directory(directory: str, names: set[str]) -> bool:
+    return os.path.basename(directory) in _SKIPPED_DIRECTORIES or "pyvenv.cfg" in names
 
 
-class Undeclared(NamedTuple):
+class UndeclaredUse(NamedTuple):
     """A variable that programs read and no manifest declares.
 
     Attributes:
@@ -168,10 +172,10 @@ class Undeclared(NamedTuple):
     """
 
     name: str
-    uses: Sequence[Used]
+    uses: Sequence[LocatedRead]
 
 
-class Comparison(NamedTuple):
+class UsageComparison(NamedTuple):
     """The differences between a manifest's declarations and the variables that programs read.
 
     Attributes:
@@ -179,41 +183,41 @@ class Comparison(NamedTuple):
         skipped: the files that could not be parsed, with the reasons.
     """
 
-    undeclared: Sequence[Undeclared]
+    undeclared: Sequence[UndeclaredUse]
     unused: Mapping[str, str]
     skipped: Mapping[str, FactoryWagerError]
 
 
-def compared(manifest: Manifest, directory: str, progress: OnProgress = ignore) -> Comparison:
+def compare_with_code(manifest: Manifest, directory: str, progress: OnProgress = ignore_progress) -> UsageComparison:
     """Compare a project's declarations with the variables that the programs below a directory read.
 
     Args:
         directory: of the nearest manifest, absolute.  Programs below another manifest belong to that one: they count as
             readers here, but need no declarations.
     """
-    by_name: dict[str, list[Used]] = {}
+    by_name: dict[str, list[LocatedRead]] = {}
     skipped: dict[str, FactoryWagerError] = {}
-    for each in used(directory, skipped.__setitem__, progress):
+    for each in find_env_reads(directory, skipped.__setitem__, progress):
         by_name.setdefault(each.use.name, []).append(each)
-    known = _known(manifest)
+    known = _list_known_variables(manifest)
     undeclared = [
-        Undeclared(name, own)
+        UndeclaredUse(name, own)
         for name, uses in sorted(by_name.items())
-        if name not in known and not is_surrounding(name) and not name.startswith(PREFIX)
+        if name not in known and not is_ambient_variable(name) and not name.startswith(PREFIX)
         if (own := [each for each in uses if not each.project])
     ]
-    composed = {name for each in manifest.declarations.values() for name in inputs(each.compose or "")}
+    composed = {name for each in manifest.declarations.values() for name in list_inputs(each.compose or "")}
     unused = {
         name: place
         for name in manifest.declarations
-        if name not in by_name and name not in composed and not is_surrounding(name)
+        if name not in by_name and name not in composed and not is_ambient_variable(name)
         if not _is_used_otherwise(manifest, name, by_name)
-        if (place := _own_place(manifest.declared_at(name), directory)) is not None
+        if (place := _find_own_place(manifest.declared_at(name), directory)) is not None
     }
-    return Comparison(undeclared, unused, skipped)
+    return UsageComparison(undeclared, unused, skipped)
 
 
-def _known(manifest: Manifest) -> set[str]:
+def _list_known_variables(manifest: Manifest) -> set[str]:
     """Every variable that the manifests mention: those declared, and those that hold the paths of files."""
     known = set(manifest.declarations)
     return known | {each.file.variable for each in manifest.declarations.values() if each.file is not None}
@@ -225,7 +229,7 @@ def _is_used_otherwise(manifest: Manifest, name: str, read: Iterable[str]) -> bo
     return declaration.delivery == "never" or (declaration.file is not None and declaration.file.variable in read)
 
 
-def _own_place(places: Sequence[str], directory: str) -> str | None:
+def _find_own_place(places: Sequence[str], directory: str) -> str | None:
     """The place in a manifest of this directory; ``None`` if only manifests elsewhere mention it."""
     for place in places:
         file = place.rsplit(":", 2)[0]

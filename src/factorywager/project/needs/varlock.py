@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from .env_reads.use import NAME
-from .foreign_manifests import ForeignDeclaration, Included
+from .env_reads.use import VARIABLE_NAME
+from .foreign_manifests import ForeignDeclaration, IncludedFile
 
 VARLOCK: Final = ".env.schema"
 
@@ -28,7 +28,7 @@ _DECORATOR: Final = re.compile(
 _REFERRED: Final = re.compile(r"\$\{?([A-Za-z_][A-Za-z0-9_]*)|\bref\(\s*[\"']?([A-Za-z_][A-Za-z0-9_]*)")
 _FUNCTION: Final = re.compile(r"([A-Za-z]\w*)\(")
 # These make a value from the file itself; every other one asks a program or a server.
-_OF_THE_FILE: Final = frozenset(("ref", "concat", "fallback", "remap", "forEnv", "eq", "if", "not", "isEmpty"))
+_LOCAL_FUNCTIONS: Final = frozenset(("ref", "concat", "fallback", "remap", "forEnv", "eq", "if", "not", "isEmpty"))
 _TYPES: Final = {
     "number": "float",
     "boolean": "bool",
@@ -58,29 +58,29 @@ class _Item(NamedTuple):
     said: Mapping[str, str]
 
 
-def varlock(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
+def read_varlock(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """The declaration of each item."""
-    items, comments = _parsed(raw)
-    header = _said(comments)
-    secret = _secret(items, header.get("defaultSensitive", "true"))
+    items, comments = _parse_schema(raw)
+    header = _map_decorators(comments)
+    secret = _find_secrets(items, header.get("defaultSensitive", "true"))
     all_required = header.get("defaultRequired", "true") == "true"
     for item in items:
-        if NAME.fullmatch(item.name):
-            keys = _keys(item, all_required=all_required)
+        if VARIABLE_NAME.fullmatch(item.name):
+            keys = _build_keys(item, all_required=all_required)
             yield ForeignDeclaration(item.name, item.line, keys if item.name in secret else {**keys, "secret": False})
 
 
-def imports(raw: bytes, file: str) -> list[Included]:
+def list_imports(raw: bytes, file: str) -> list[IncludedFile]:
     """The files and folders that ``@import`` names in the header, perhaps with some of their items."""
     found = []
-    for name, arguments in _decorators(_parsed(raw)[1]):
+    for name, arguments in _parse_decorators(_parse_schema(raw)[1]):
         if name == "import":
-            path, *others = map(_bare, arguments.split(","))
-            found.append(Included(path, [other for other in others if other and "=" not in other]))
+            path, *others = map(_unquote, arguments.split(","))
+            found.append(IncludedFile(path, [other for other in others if other and "=" not in other]))
     return found
 
 
-def _parsed(raw: bytes) -> tuple[list[_Item], list[str]]:
+def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
     """The items, and the lines of the header: of every comment before the first item that does not touch it."""
     text = raw.decode("utf-8-sig", "replace").replace("\r\n", "\n")
     items: list[_Item] = []
@@ -91,14 +91,14 @@ def _parsed(raw: bytes) -> tuple[list[_Item], list[str]]:
         begin = at
         item = _ITEM.match(text, at)
         if item is not None:
-            end = _end_of_value(text, item.end())
-            at = _end_of_line(text, end)
+            end = _find_value_end(text, item.end())
+            at = _find_line_end(text, end)
             comment = text[end:at].strip().removeprefix("#").strip()
             value = text[item.end() : end].strip()
-            items.append(_Item(item[1], line, above, value, _said([*above, comment])))
+            items.append(_Item(item[1], line, above, value, _map_decorators([*above, comment])))
             above = []
         else:
-            at = _end_of_line(text, at)
+            at = _find_line_end(text, at)
             written = text[begin:at].strip()
             if written.startswith("#") and not _DIVIDER.match(written):
                 above.append(written.removeprefix("#").strip())
@@ -110,12 +110,12 @@ def _parsed(raw: bytes) -> tuple[list[_Item], list[str]]:
     return items, header
 
 
-def _end_of_line(text: str, at: int) -> int:
+def _find_line_end(text: str, at: int) -> int:
     end = text.find("\n", at)
     return len(text) if end < 0 else end
 
 
-def _end_of_value(text: str, at: int) -> int:
+def _find_value_end(text: str, at: int) -> int:
     """The end of a value, which may have several lines: in quotes, or in the parentheses of a function."""
     quoted = _QUOTED.match(text, at)
     if quoted is not None:
@@ -132,7 +132,7 @@ def _end_of_value(text: str, at: int) -> int:
     return end
 
 
-def _decorators(lines: list[str]) -> Iterator[tuple[str, str]]:
+def _parse_decorators(lines: list[str]) -> Iterator[tuple[str, str]]:
     """Those of the lines that begin with one; a list of arguments may go on in the next lines."""
     text = ""
     for line in lines:
@@ -142,77 +142,77 @@ def _decorators(lines: list[str]) -> Iterator[tuple[str, str]]:
             text = ""
 
 
-def _said(lines: list[str]) -> dict[str, str]:
+def _map_decorators(lines: list[str]) -> dict[str, str]:
     """The decorators by name; if two do not agree, neither counts."""
-    said: dict[str, str] = {}
-    for name, value in _decorators(lines):
-        said[name] = value if said.get(name, value) == value else ""
-    return said
+    decorators: dict[str, str] = {}
+    for name, value in _parse_decorators(lines):
+        decorators[name] = value if decorators.get(name, value) == value else ""
+    return decorators
 
 
-def _secret(items: list[_Item], default: str) -> set[str]:
+def _find_secrets(items: list[_Item], default: str) -> set[str]:
     """The secrets among the items, those included whose values are made of secrets."""
     prefix = re.fullmatch(r"inferFromPrefix\(([^()]*)\)", default)
-    public = _bare(prefix[1]) if prefix else ""
+    public = _unquote(prefix[1]) if prefix else ""
     secret = set()
     for item in items:
         otherwise = default != "false" and not (public and item.name.startswith(public))
         if _is_secret(item, otherwise=otherwise):
             secret.add(item.name)
-    while made := {
+    while derived := {
         item.name
         for item in items
         if item.name not in secret
         if any((each[1] or each[2]) in secret for each in _REFERRED.finditer(item.value))
     }:
-        secret |= made
+        secret |= derived
     return secret
 
 
 def _is_secret(item: _Item, *, otherwise: bool) -> bool:
-    said = item.said
-    if any(name.lower() == "sensitive" for name in said):
-        return said.get("sensitive") != "false" or "public" in said
-    if "public" in said:
-        return said["public"] != "true"
+    decorators = item.said
+    if any(name.lower() == "sensitive" for name in decorators):
+        return decorators.get("sensitive") != "false" or "public" in decorators
+    if "public" in decorators:
+        return decorators["public"] != "true"
     asked = set() if _QUOTED.match(item.value) else set(_FUNCTION.findall(item.value))
-    return otherwise or not asked <= _OF_THE_FILE
+    return otherwise or not asked <= _LOCAL_FUNCTIONS
 
 
-def _keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
+def _build_keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
     keys: dict[str, Any] = {}
-    said = item.said
+    decorators = item.said
     about = " ".join(line for line in item.above if line and not line.startswith("@"))
     if about:
         keys["about"] = about
-    docs = _bare(said.get("docs", "").rpartition(",")[2])
+    docs = _unquote(decorators.get("docs", "").rpartition(",")[2])
     if re.fullmatch(r"https?://\S+", docs):
         keys["docs"] = docs
-    profiles = re.fullmatch(r"forEnv\(([^()]+)\)", said.get("required", ""))
+    profiles = re.fullmatch(r"forEnv\(([^()]+)\)", decorators.get("required", ""))
     if profiles and not item.value:
-        keys["required"] = [_bare(each) for each in profiles[1].split(",")]
-    elif item.value or not _is_required(said, all_required):
+        keys["required"] = [_unquote(each) for each in profiles[1].split(",")]
+    elif item.value or not _is_required(decorators, all_required):
         keys["required"] = False
-    kind = _type(said.get("type", ""))
+    kind = _convert_type(decorators.get("type", ""))
     if kind is not None:
         keys["type"] = kind
     return keys
 
 
-def _is_required(said: Mapping[str, str], otherwise: bool) -> bool:
+def _is_required(decorators: Mapping[str, str], otherwise: bool) -> bool:
     """Whether a value is always required; the program itself handles conditions."""
-    if "optional" in said:
-        return said["optional"] == "false"
-    return said["required"] == "true" if "required" in said else otherwise
+    if "optional" in decorators:
+        return decorators["optional"] == "false"
+    return decorators["required"] == "true" if "required" in decorators else otherwise
 
 
-def _type(text: str) -> Any:
+def _convert_type(text: str) -> Any:
     name, _, options = text.partition("(")
     if name == "enum":
-        values = [_bare(each) for each in options.rstrip(")").split(",") if each.strip()]
+        values = [_unquote(each) for each in options.rstrip(")").split(",") if each.strip()]
         return {"enum": values} if values else None
     return _TYPES.get(name)
 
 
-def _bare(text: str) -> str:
+def _unquote(text: str) -> str:
     return text.strip().strip("\"'")

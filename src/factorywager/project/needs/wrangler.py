@@ -14,15 +14,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ...errors import CorruptError
-from ...formats.json_text import without_comments
-from .env_reads.use import NAME
-from .foreign_manifests import ForeignDeclaration, Included
+from ...formats.json_text import blank_comments
+from .env_reads.use import VARIABLE_NAME
+from .foreign_manifests import ForeignDeclaration, IncludedFile
 
 FILES: Final = ("wrangler.toml", "wrangler.json", "wrangler.jsonc")
 _ABOUT: Final = "makes Wrangler pass environment variables to Workers in local development"
 
 
-def wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
+def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """The secrets that ``secrets.required`` names, and the variable with which Workers get them from `run`.
 
     Raises:
@@ -30,26 +30,26 @@ def wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """
     text = raw.decode("utf-8", "replace").removeprefix("\ufeff")
     try:
-        said = _parsed(text, file).get("secrets")
+        secrets = _parse_config(text, file).get("secrets")
     except (ValueError, RecursionError):
         raise CorruptError(
             f"cannot parse {file}", hint="fix the file, or choose which files to read (sources=)"
         ) from None
     keys = {"about": _ABOUT, "secret": False, "default": "true"}
     yield ForeignDeclaration("CLOUDFLARE_INCLUDE_PROCESS_ENV", 1, keys)
-    required = said.get("required") if isinstance(said, Mapping) else None
+    required = secrets.get("required") if isinstance(secrets, Mapping) else None
     for name in required if isinstance(required, list) else ():
-        if isinstance(name, str) and NAME.fullmatch(name):
+        if isinstance(name, str) and VARIABLE_NAME.fullmatch(name):
             yield ForeignDeclaration(name, text.count("\n", 0, text.find(name)) + 1, {})
 
 
-def includes(raw: bytes, file: str) -> Sequence[Included]:
+def list_includes(raw: bytes, file: str) -> Sequence[IncludedFile]:
     """Return nothing: a Wrangler configuration includes no other file."""
     return ()
 
 
-def _parsed(text: str, file: str) -> Mapping[str, Any]:
+def _parse_config(text: str, file: str) -> Mapping[str, Any]:
     import tomllib
 
-    found = tomllib.loads(text) if file.endswith(".toml") else json.loads(without_comments(text))
+    found = tomllib.loads(text) if file.endswith(".toml") else json.loads(blank_comments(text))
     return found if isinstance(found, Mapping) else {}

@@ -8,15 +8,17 @@ from typing import Final
 from ...errors import AuthenticationError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...transports.processes import Command, Finished, Run, find
+from ...transports.processes import Command, ProcessResult, RunProcess, find_program
 
-BEGINS: Final = (b"age-encryption.org/v1", b"-----BEGIN AGE ENCRYPTED FILE-----")
+AGE_HEADERS: Final = (b"age-encryption.org/v1", b"-----BEGIN AGE ENCRYPTED FILE-----")
 
-_HEEDED: Final = frozenset({"PATH", "HOME"})  # age looks for its plugins in the one, and they for their files in both
+_PASSED_VARIABLES: Final = frozenset(
+    {"PATH", "HOME"}
+)  # age looks for its plugins in the one, and they for their files in both
 
 
-def opened(
-    path: str, identity: Secret, environment: Mapping[str, str], deadline: Deadline, longest: int
+def decrypt_age_file(
+    path: str, identity: Secret, environment: Mapping[str, str], deadline: Deadline, max_bytes: int
 ) -> Flow[bytes]:
     """Return the plaintext of an age-encrypted file.
 
@@ -31,14 +33,14 @@ def opened(
         DeadlineError: it takes too long.
     """
     try:
-        program = find("age", environment)
+        program = find_program("age", environment)
     except PlatformError as error:
         raise PlatformError(f"cannot decrypt {path}: {error.message}", hint=error.hint) from None
     with identity.bytes as view:
-        given = bytes(view) + b"\n"
-    heeded = {name: text for name, text in environment.items() if name in _HEEDED}
-    finished: Finished = yield Run(
-        Command([program, "--decrypt", "--identity", "-", path], heeded), deadline, given=given, longest=longest
+        stdin = bytes(view) + b"\n"
+    passed = {name: text for name, text in environment.items() if name in _PASSED_VARIABLES}
+    finished: ProcessResult = yield RunProcess(
+        Command([program, "--decrypt", "--identity", "-", path], passed), deadline, given=stdin, longest=max_bytes
     )
     if finished.status:  # age's own message may quote the identity
         raise AuthenticationError(

@@ -8,12 +8,12 @@ from ...errors import AccessDeniedError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
-from ...model.ref import is_reserved, listing
+from ...model.ref import format_list_hint, is_reserved
 from ...model.reference import Reference
 from ...operations import Operations
 
 
-class ReadReferences(NamedTuple):
+class ReferenceResults(NamedTuple):
     """The results for several references; one that is in neither mapping leads to no entry.
 
     Attributes:
@@ -25,14 +25,14 @@ class ReadReferences(NamedTuple):
     failures: dict[Reference, FactoryWagerError]
 
 
-def anywhere(ref: Ref) -> bool:
+def allow_any_entry(ref: Ref) -> bool:
     """Allow every entry, for references that the user wrote."""
     return True
 
 
-def read_all(
-    operations: Operations, references: Iterable[Reference], may_reach: Callable[[Ref], bool] = anywhere
-) -> Flow[ReadReferences]:
+def read_references(
+    operations: Operations, references: Iterable[Reference], may_reach: Callable[[Ref], bool] = allow_any_entry
+) -> Flow[ReferenceResults]:
     """Read the values of references.  A reference is followed once: a value that looks like one stays as it is.
 
     Args:
@@ -41,7 +41,7 @@ def read_all(
 
     .. versionadded:: 1.4
     """
-    answer = ReadReferences({}, {})
+    answer = ReferenceResults({}, {})
     stores: dict[str | None, dict[str, list[Reference]]] = {}
     for reference in dict.fromkeys(references):
         service = reference.ref.service
@@ -73,7 +73,7 @@ def read_all(
 
 
 def _read_elsewhere(
-    operations: Operations, provider: str, services: Mapping[str, list[Reference]], answer: ReadReferences
+    operations: Operations, provider: str, services: Mapping[str, list[Reference]], answer: ReferenceResults
 ) -> Flow[None]:
     from ...stores.registry import open_named
 
@@ -88,7 +88,7 @@ def _read_elsewhere(
         other.close()
 
 
-def _read(operations: Operations, services: Mapping[str, list[Reference]], answer: ReadReferences) -> Flow[None]:
+def _read(operations: Operations, services: Mapping[str, list[Reference]], answer: ReferenceResults) -> Flow[None]:
     for service, references in services.items():
         current = [each for each in references if each.version is None]
         try:
@@ -100,32 +100,32 @@ def _read(operations: Operations, services: Mapping[str, list[Reference]], answe
                     if name in found.unreadable:
                         answer.failures[reference] = found.unreadable[name]
                     elif name in found:
-                        _add(operations, reference, Secret(found[name].bytes), answer)
+                        _add_result(operations, reference, Secret(found[name].bytes), answer)
                 for value in found.values():
                     value.wipe()
             for reference in references:
                 if reference.version is not None:
-                    kept = yield from operations.get_version(reference.ref, reference.version)
-                    if kept is not None:
-                        _add(operations, reference, kept, answer)
+                    previous = yield from operations.get_version(reference.ref, reference.version)
+                    if previous is not None:
+                        _add_result(operations, reference, previous, answer)
         except FactoryWagerError as error:
             rest = [each for each in references if each not in answer.values and each not in answer.failures]
             answer.failures.update(dict.fromkeys(rest, error))
 
 
-def _add(operations: Operations, reference: Reference, value: Secret, answer: ReadReferences) -> None:
+def _add_result(operations: Operations, reference: Reference, value: Secret, answer: ReferenceResults) -> None:
     if reference.field is not None:
-        from ...operations.follow import part
+        from ...operations.follow import select_field
 
         try:
-            value = part(operations, reference.ref, value, reference.field)
+            value = select_field(operations, reference.ref, value, reference.field)
         except FactoryWagerError as error:
             answer.failures[reference] = error
             return
     answer.values[reference] = value
 
 
-def not_there(operations: Operations, missing: Mapping[str, Reference]) -> Flow[NotFoundError]:
+def build_not_found_error(operations: Operations, missing: Mapping[str, Reference]) -> Flow[NotFoundError]:
     """One error for all references that lead to no entry, with the entries that have a similar name.
 
     Args:
@@ -135,25 +135,25 @@ def not_there(operations: Operations, missing: Mapping[str, Reference]) -> Flow[
     """
     from ...model.suggestions import suggest_name
 
-    said, listed = [], {}
+    messages, listed = [], {}
     for reference in dict.fromkeys(missing.values()):
-        who = ", ".join(name for name, each in missing.items() if each == reference)
+        users = ", ".join(name for name, each in missing.items() if each == reference)
         service, near = reference.ref.service, None
         if reference.provider is None and reference.version is None:
             if service not in listed:
-                listed[service] = yield from _names(operations, service)
+                listed[service] = yield from _list_names(operations, service)
             near = suggest_name(reference.ref.name, listed[service])
         version = "" if reference.version is None else f" at version {reference.version}"
-        said.append(f"{who} refers to {reference.ref}{version}" + (f" (did you mean {near}?)" if near else ""))
-    what = "secret not found" if len(said) == 1 else f"{len(said)} secrets not found"
+        messages.append(f"{users} refers to {reference.ref}{version}" + (f" (did you mean {near}?)" if near else ""))
+    what = "secret not found" if len(messages) == 1 else f"{len(messages)} secrets not found"
     return NotFoundError(
-        f"{what}: {'; '.join(said)}",
-        hint=listing(operations.name, next(iter(missing.values())).ref),
+        f"{what}: {'; '.join(messages)}",
+        hint=format_list_hint(operations.name, next(iter(missing.values())).ref),
         store=operations.name,
     )
 
 
-def _names(operations: Operations, service: str) -> Flow[list[str]]:
+def _list_names(operations: Operations, service: str) -> Flow[list[str]]:
     try:
         return [info.name for info in (yield from operations.list(service))]
     except FactoryWagerError:  # the store cannot list, and the error is about something else

@@ -41,21 +41,23 @@ class CachedSource:
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         operations = self._operations.until(deadline)
-        names = {each.variable: each.named_in(self.name) or each.entry for each in wanted}
+        names = {each.variable: each.name_in_source(self.name) or each.entry for each in wanted}
         found = yield from operations.get_readable(self._service, list(dict.fromkeys(names.values())))
-        kept = {name: self._young(value) for name, value in found.items()}
-        values = {variable: Secret(value) for variable, name in names.items() if (value := kept.get(name)) is not None}
-        left = [each for each in wanted if each.variable not in values]
-        if not left:
+        cached = {name: self._read_if_fresh(value) for name, value in found.items()}
+        values = {
+            variable: Secret(value) for variable, name in names.items() if (value := cached.get(name)) is not None
+        }
+        uncached = [each for each in wanted if each.variable not in values]
+        if not uncached:
             return SourceAnswer(values)
-        answer = yield from self._source.read(left, deadline)
+        answer = yield from self._source.read(uncached, deadline)
         for variable, fresh in answer.values.items() if self._writes else ():
             with fresh.bytes as view:
                 entry = Secret(b"%d\n" % int(time.time()) + view)
             yield from operations.set(Ref(self._service, names[variable]), entry)
         return answer._replace(values=values | answer.values)
 
-    def _young(self, entry: Secret) -> bytes | None:
+    def _read_if_fresh(self, entry: Secret) -> bytes | None:
         """The value of an entry; ``None`` if it is too old."""
         with entry.bytes as view:
             since, _, value = bytes(view).partition(b"\n")

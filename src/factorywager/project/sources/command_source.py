@@ -12,7 +12,7 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...transports.programs import Programs
+    from ...transports.programs import ProjectCommandRunner
 
 
 class CommandSource:
@@ -21,7 +21,7 @@ class CommandSource:
     waits = is_text = False
     one_by_one = True
 
-    def __init__(self, name: str, argv: Sequence[str], programs: Programs) -> None:
+    def __init__(self, name: str, argv: Sequence[str], programs: ProjectCommandRunner) -> None:
         self.name = name
         self._argv = argv
         self._programs = programs
@@ -33,9 +33,12 @@ class CommandSource:
         values: dict[str, Secret] = {}
         failures: dict[str, FactoryWagerError] = {}
         for declaration in wanted:
-            argv = [word.replace("{name}", declaration.named_in(self.name) or declaration.entry) for word in self._argv]
+            argv = [
+                word.replace("{name}", declaration.name_in_source(self.name) or declaration.entry)
+                for word in self._argv
+            ]
             try:
-                printed = yield from self._programs.printed(argv, deadline)
+                printed = yield from self._programs.read_output(argv, deadline)
             except FactoryWagerError as error:
                 failures[declaration.variable] = error
                 continue

@@ -12,7 +12,7 @@ from ...model import Secret
 from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
-_LONGEST: Final = 1 << 24  # bytes
+_MAX_BYTES: Final = 1 << 24  # bytes
 _HINT: Final = "decrypt it with its own tool in a `command` source, or run `fw migrate` to move the values to the store"
 
 
@@ -49,33 +49,33 @@ class FileSource:
         return f"{self.name} ({self._path})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
-        from ...formats.recognition import recognized
-        from .age_files import BEGINS
+        from ...formats.recognition import detect_format
+        from .age_files import AGE_HEADERS
 
         try:
-            raw = yield Work(lambda: self._raw(deadline), deadline)
+            raw = yield Work(lambda: self._read_bytes(deadline), deadline)
         except NotFoundError:
             return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "does not exist"))
         path = self._path
-        if raw.startswith(BEGINS):
-            raw = yield from self._opened(deadline)
+        if raw.startswith(AGE_HEADERS):
+            raw = yield from self._decrypt(deadline)
             path = path.removesuffix(".age")
-        found = yield Work(lambda: recognized(raw, path).read_values(raw, path, self._environment), deadline)
+        found = yield Work(lambda: detect_format(raw, path).read_values(raw, path, self._environment), deadline)
         values: dict[str, Secret] = {}
         failures: dict[str, FactoryWagerError] = {}
         for declaration in wanted:
-            named = declaration.named_in(self.name)
+            named = declaration.name_in_source(self.name)
             text = found.get(named) if named else found.get(declaration.variable, found.get(declaration.entry))
             if text is None:
                 continue
-            if _is_sealed(text):
+            if _is_encrypted(text):
                 failures[declaration.variable] = CorruptError("the value is encrypted", hint=_HINT)
             else:
                 values[declaration.variable] = Secret(text)
         return SourceAnswer(values, failures)
 
-    def _raw(self, deadline: Deadline) -> bytes:
-        from ...transports.files.reading import FileKind, read_named
+    def _read_bytes(self, deadline: Deadline) -> bytes:
+        from ...transports.files.reading import FileKind, read_user_file
 
         real, root = os.path.realpath(self._path), os.path.realpath(self._root)
         if os.path.commonpath([real, root]) != root and not self._allowed():
@@ -83,10 +83,10 @@ class FileSource:
                 f"{self._path} is outside the project",
                 hint="review the manifest, then run `fw allow`",
             )
-        return read_named(real, FileKind("a source file", _LONGEST), deadline).raw
+        return read_user_file(real, FileKind("a source file", _MAX_BYTES), deadline).raw
 
-    def _opened(self, deadline: Deadline) -> Flow[bytes]:
-        from .age_files import opened
+    def _decrypt(self, deadline: Deadline) -> Flow[bytes]:
+        from .age_files import decrypt_age_file
 
         identity, place = yield from self._identity(deadline)
         if identity is None:
@@ -95,13 +95,17 @@ class FileSource:
                 hint="store an identity file from age-keygen, or an SSH private key, as that secret",
             )
         try:
-            return (yield from opened(os.path.realpath(self._path), identity, self._environment, deadline, _LONGEST))
+            return (
+                yield from decrypt_age_file(
+                    os.path.realpath(self._path), identity, self._environment, deadline, _MAX_BYTES
+                )
+            )
         finally:
             identity.wipe()
 
 
-def _is_sealed(text: str) -> bool:
-    from ...detection.indirect_values import instruction
+def _is_encrypted(text: str) -> bool:
+    from ...detection.indirect_values import describe_indirect_value
 
-    what = instruction(text.strip())
+    what = describe_indirect_value(text.strip())
     return what is not None and what.startswith("encrypted")

@@ -45,7 +45,7 @@ def _limit_to_local(manifest: Manifest, declaration: Declaration) -> Declaration
     """Drop the sources that had no value on the forwarding machine, except those that differ between machines."""
     chain = [
         entry
-        for entry, link in zip(declaration.said["chain"], declaration.chain, strict=True)
+        for entry, link in zip(declaration.table["chain"], declaration.chain, strict=True)
         if manifest.sources[link.source]["kind"] in ("env", "file", "prompt", "lease")
     ]
-    return Declaration(declaration.variable, {**declaration.said, "chain": chain})
+    return Declaration(declaration.variable, {**declaration.table, "chain": chain})

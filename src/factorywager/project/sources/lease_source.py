@@ -12,8 +12,8 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...leases.lease import Auth, Lease
-    from ...leases.leases import Leases
+    from ...leases.lease import AuthLookup, LeaseRecord
+    from ...leases.leases import LeaseManager
 
 
 class LeaseSource:
@@ -28,7 +28,9 @@ class LeaseSource:
     waits = is_text = False
     one_by_one = True
 
-    def __init__(self, name: str, lease: Lease, leases: Leases | None, allowed: Callable[[], bool], auth: Auth) -> None:
+    def __init__(
+        self, name: str, lease: LeaseRecord, leases: LeaseManager | None, allowed: Callable[[], bool], auth: AuthLookup
+    ) -> None:
         self.name = name
         self._lease = lease
         self._leases = leases
@@ -47,7 +49,7 @@ class LeaseSource:
                 "this project is not allowed to request leases", hint="review the manifest, then run `fw allow`"
             )
         values = yield from self._leases.obtain(self._lease, deadline, self._auth)
-        names = {each.variable: each.named_in(self.name) or _part(each, values) for each in wanted}
+        names = {each.variable: each.name_in_source(self.name) or _choose_part(each, values) for each in wanted}
         missing = f"provides only {', '.join(values)}"
         return SourceAnswer(
             {variable: Secret(values[name].bytes) for variable, name in names.items() if name in values},
@@ -56,7 +58,7 @@ class LeaseSource:
         )
 
 
-def _part(declaration: Declaration, values: Collection[str]) -> str:
+def _choose_part(declaration: Declaration, values: Collection[str]) -> str:
     """The part that a declaration means without naming it: the only one, or that with the variable's own name."""
     own = declaration.variable.lower()
     return next(iter(values)) if len(values) == 1 else own if own in values else declaration.entry

@@ -15,12 +15,12 @@ from ...stores.openbao.any_version import AnyVersionStore
 from ...stores.provider import BY_NAME
 from ...stores.store import Store, Terms
 
-_LOGINS: Final = ("token", "role_id", "secret_id", "username", "password")
+_AUTH_KEYS: Final = ("token", "role_id", "secret_id", "username", "password")
 
 
-def opened(
+def open_openbao_source(
     name: str,
-    said: Mapping[str, Any],
+    source_keys: Mapping[str, Any],
     profile: str,
     environment: Mapping[str, str],
     credential: Callable[[str, Deadline], Flow[tuple[Secret | None, str]]],
@@ -37,16 +37,16 @@ def opened(
         AccessDeniedError: the manifest chooses the server or the login, and the user has not allowed that.
         ArgumentValueError: ``auth`` has a key that no login has.
     """
-    address, auth = said.get("address"), said.get("auth", {})
+    address, auth = source_keys.get("address"), source_keys.get("auth", {})
     if (address or auth) and not allowed():
         raise AccessDeniedError(
             "this project is not allowed to set a server address or credentials",
             hint="review the manifest, then run `fw allow`",
         )
     for key in auth:
-        if key not in _LOGINS:
+        if key not in _AUTH_KEYS:
             raise ArgumentValueError(
-                f"unknown key {key} in `auth` of source {name}", hint=f"choose from: {', '.join(_LOGINS)}"
+                f"unknown key {key} in `auth` of source {name}", hint=f"choose from: {', '.join(_AUTH_KEYS)}"
             )
 
     def login(terms: Terms) -> Flow[Mapping[str, str]]:
@@ -62,13 +62,13 @@ def opened(
             value.wipe()
         return found
 
-    mount, _, service = said.get("path", "").replace("{profile}", profile).strip("/").partition("/")
-    reached = {**environment, "BAO_ADDR": address} if address else environment
+    mount, _, service = source_keys.get("path", "").replace("{profile}", profile).strip("/").partition("/")
+    server_environment = {**environment, "BAO_ADDR": address} if address else environment
     place = f"/{mount}" if mount else ""
 
     def open_store(_: Settings) -> Store:
-        store = AnyVersionStore(place, reached, login if auth else None)
+        store = AnyVersionStore(place, server_environment, login if auth else None)
         return FieldsStore(store, store)
 
-    provider = BY_NAME["openbao"].replacing(open_store)
-    return registry.opened(provider, Settings.current()), service or None
+    provider = BY_NAME["openbao"].with_factory(open_store)
+    return registry.open_provider(provider, Settings.current()), service or None

@@ -9,16 +9,18 @@ from ...errors import CorruptError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.reference import SCHEME, Reference
-from ...model.references import references, replaced
+from ...model.references import find_references, replace_references
 from ...operations import Operations
-from .bulk import ReadReferences, not_there, read_all
-from .search import ChainWalk
+from .bulk import ReferenceResults, build_not_found_error, read_references
+from .search import ChainLookup
 
 _SCHEME: Final = SCHEME.encode()
-_LONGEST: Final = 1 << 16  # bytes; a longer value is not a text that a person wrote with references in it
+_MAX_BYTES: Final = 1 << 16  # bytes; a longer value is not a text that a person wrote with references in it
 
 
-def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: Callable[[Ref], bool]) -> Flow[None]:
+def expand_references(
+    operations: Operations, walks: Iterable[ChainLookup], may_reach: Callable[[Ref], bool]
+) -> Flow[None]:
     """Replace the references in the values that were found.
 
     In texts that a person wrote (an environment, a file) they may stand anywhere; a value of a store or a program is a
@@ -26,13 +28,13 @@ def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: C
 
     .. versionadded:: 1.4
     """
-    texts: dict[ChainWalk, str] = {}
-    wanted: dict[ChainWalk, list[Reference]] = {}
+    texts: dict[ChainLookup, str] = {}
+    wanted: dict[ChainLookup, list[Reference]] = {}
     for walk in walks:
-        text = _text(walk)
+        text = _read_text(walk)
         if text is not None:
             try:
-                found = references(text)
+                found = find_references(text)
             except CorruptError as failure:
                 _fail(walk, failure)
                 continue
@@ -40,10 +42,10 @@ def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: C
                 texts[walk], wanted[walk] = text, found
     if not wanted:
         return
-    read = yield from read_all(operations, [each for every in wanted.values() for each in every], may_reach)
+    read = yield from read_references(operations, [each for every in wanted.values() for each in every], may_reach)
     try:
         for walk, text in texts.items():
-            error = yield from _error(operations, walk, wanted[walk], read)
+            error = yield from _find_error(operations, walk, wanted[walk], read)
             if error is not None:
                 _fail(walk, error)
             else:
@@ -53,17 +55,17 @@ def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: C
             value.wipe()
 
 
-def list_referred(walks: Iterable[ChainWalk]) -> list[Ref]:
+def list_referred(walks: Iterable[ChainLookup]) -> list[Ref]:
     """Return the entries that the values refer to."""
-    return [each.ref for walk in walks for each in references(_text(walk) or "")]
+    return [each.ref for walk in walks for each in find_references(_read_text(walk) or "")]
 
 
-def _text(walk: ChainWalk) -> str | None:
+def _read_text(walk: ChainLookup) -> str | None:
     """The text of a value that may hold references; no part of any other value leaves locked memory."""
     if walk.value is None or walk.source is None:
         return None
     with walk.value.bytes as view:
-        if len(view) > _LONGEST:
+        if len(view) > _MAX_BYTES:
             return None
         if not walk.source.is_text and view[: len(_SCHEME)] != _SCHEME:
             return None
@@ -75,20 +77,20 @@ def _text(walk: ChainWalk) -> str | None:
         return None
 
 
-def _error(
-    operations: Operations, walk: ChainWalk, wanted: list[Reference], read: ReadReferences
+def _find_error(
+    operations: Operations, walk: ChainLookup, wanted: list[Reference], read: ReferenceResults
 ) -> Flow[FactoryWagerError | None]:
     for reference in wanted:
         if reference in read.failures:
             return read.failures[reference]
     missing = [each for each in wanted if each not in read.values]
     if missing:
-        error: NotFoundError = yield from not_there(operations, {walk.declaration.variable: missing[0]})
+        error: NotFoundError = yield from build_not_found_error(operations, {walk.declaration.variable: missing[0]})
         return error
     return None
 
 
-def _replace(walk: ChainWalk, text: str, wanted: list[Reference], read: ReadReferences) -> None:
+def _replace(walk: ChainLookup, text: str, wanted: list[Reference], read: ReferenceResults) -> None:
     assert walk.value is not None
     if text.startswith(SCHEME) and len(wanted) == 1 and "|" not in text and str(wanted[0]) == text:
         value = read.values[wanted[0]]
@@ -96,7 +98,7 @@ def _replace(walk: ChainWalk, text: str, wanted: list[Reference], read: ReadRefe
             new = Secret(view)  # of any bytes
     else:
         try:
-            new = Secret(replaced(text, {each: read.values[each].reveal() for each in wanted}))
+            new = Secret(replace_references(text, {each: read.values[each].reveal() for each in wanted}))
         except CorruptError as error:
             _fail(walk, error)
             return
@@ -104,7 +106,7 @@ def _replace(walk: ChainWalk, text: str, wanted: list[Reference], read: ReadRefe
     walk.value = new
 
 
-def _fail(walk: ChainWalk, error: FactoryWagerError) -> None:
+def _fail(walk: ChainLookup, error: FactoryWagerError) -> None:
     if walk.value is not None:
         walk.value.wipe()
     walk.value, walk.failure = None, error

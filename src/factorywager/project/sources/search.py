@@ -8,13 +8,13 @@ from ...errors import FactoryWagerError
 from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
-from ..manifest.compiled import Declaration, SourceLink
+from ..manifest.compiled import ChainItem, Declaration
 from .source import Source, SourceAnswer, SourceAttempt
 
-_HAS_NOT = "has no value"
+_NO_VALUE = "has no value"
 
 
-class ChainWalk:
+class ChainLookup:
     """The state of the search for one declaration along its chain of sources.
 
     Attributes:
@@ -34,13 +34,13 @@ class ChainWalk:
         self.failure: FactoryWagerError | None = None
         self.tried: list[SourceAttempt] = []
         self.warnings: list[str] = []
-        self.links: list[SourceLink] = declaration.chain
+        self.links: list[ChainItem] = declaration.chain
 
     @property
-    def ended(self) -> bool:
+    def is_finished(self) -> bool:
         return self.value is not None or self.failure is not None or not self.links
 
-    def take(self, source: Source, answer: SourceAnswer) -> None:
+    def apply_answer(self, source: Source, answer: SourceAnswer) -> None:
         """Take the answer of the first link."""
         link, name = self.links.pop(0), self.declaration.variable
         place = source.place(self.declaration)
@@ -56,17 +56,17 @@ class ChainWalk:
         if self.value is not None:
             self.place, self.source = place, source
         else:
-            self.tried.append(SourceAttempt(place, answer.reasons.get(name, _HAS_NOT)))
+            self.tried.append(SourceAttempt(place, answer.reasons.get(name, _NO_VALUE)))
 
 
-class _Asked(NamedTuple):
+class _SourceQuery(NamedTuple):
     """A source, and the declarations whose values it is asked for."""
 
     source: Source
     wanted: Sequence[Declaration]
 
 
-class Search:
+class ChainSearch:
     """A search in several sources.
 
     Args:
@@ -79,13 +79,13 @@ class Search:
         self._deadline = deadline
         self._answers: dict[str, dict[str, SourceAnswer]] = {}  # by source, then by variable
 
-    def run(self, declarations: Sequence[Declaration]) -> Flow[dict[str, ChainWalk]]:
+    def run(self, declarations: Sequence[Declaration]) -> Flow[dict[str, ChainLookup]]:
         """Search for the values of these declarations; returns how each search ended."""
-        walks = {each.variable: ChainWalk(each) for each in declarations}
+        walks = {each.variable: ChainLookup(each) for each in declarations}
         try:
             every = list(walks.values())
-            while due := self._due(every):
-                yield from self._ask(due, every)
+            while pending := self._advance(every):
+                yield from self._ask(pending, every)
         except BaseException:
             for walk in walks.values():
                 if walk.value is not None:
@@ -98,58 +98,63 @@ class Search:
                         value.wipe()  # values that a stronger source had, too
         return walks
 
-    def _due(self, walks: Sequence[ChainWalk]) -> dict[str, list[Declaration]]:
+    def _advance(self, walks: Sequence[ChainLookup]) -> dict[str, list[Declaration]]:
         """Continue every walk as far as the answers allow; returns the sources that have to answer next."""
-        due: dict[str, list[Declaration]] = {}
+        pending: dict[str, list[Declaration]] = {}
         for walk in walks:
-            while not walk.ended:
+            while not walk.is_finished:
                 name = walk.links[0].source
                 answer = self._answers.get(name, {}).get(walk.declaration.variable)
                 if answer is None:
-                    due.setdefault(name, []).append(walk.declaration)
+                    pending.setdefault(name, []).append(walk.declaration)
                     break
-                walk.take(self._sources[name], answer)
+                walk.apply_answer(self._sources[name], answer)
         # prompts and programs come last: for values that no other source has
-        cheap = {name: wanted for name, wanted in due.items() if not self._sources[name].one_by_one}
-        return cheap or dict(list(due.items())[:1])
+        cheap = {name: wanted for name, wanted in pending.items() if not self._sources[name].one_by_one}
+        return cheap or dict(list(pending.items())[:1])
 
-    def _ask(self, due: Mapping[str, Sequence[Declaration]], walks: Sequence[ChainWalk]) -> Flow[None]:
-        asked = [_Asked(self._sources[name], wanted) for name, wanted in due.items()]
-        asked = [each if each.source.one_by_one else _Asked(each.source, _all_of(each.source, walks)) for each in asked]
-        waiting = [each for each in asked if each.source.waits]
-        for each in asked:
+    def _ask(self, pending: Mapping[str, Sequence[Declaration]], walks: Sequence[ChainLookup]) -> Flow[None]:
+        query = [_SourceQuery(self._sources[name], wanted) for name, wanted in pending.items()]
+        query = [
+            each if each.source.one_by_one else _SourceQuery(each.source, _list_pending_for(each.source, walks))
+            for each in query
+        ]
+        waiting = [each for each in query if each.source.waits]
+        for each in query:
             if not each.source.waits or len(waiting) == 1:
-                self._note(each, (yield from self._read(each)))
+                self._record_answer(each, (yield from self._read(each)))
         if len(waiting) > 1:
-            from ...flow.together import Together
+            from ...flow.together import Gather
 
             flows = [self._read(each) for each in waiting]
             for each, ended in zip(
-                waiting, (yield Together(flows, self._deadline, "no response from the source")), strict=True
+                waiting, (yield Gather(flows, self._deadline, "no response from the source")), strict=True
             ):
-                self._note(each, _all_failed(each, ended.failure) if ended.result is None else ended.result)
+                self._record_answer(each, _fail_all(each, ended.failure) if ended.result is None else ended.result)
 
-    def _read(self, asked: _Asked) -> Flow[SourceAnswer]:
+    def _read(self, query: _SourceQuery) -> Flow[SourceAnswer]:
         """A source's answer; if it fails, every value that it was asked for has failed."""
         if self._deadline.passed:
-            return _all_failed(asked, self._deadline.error("no response from an earlier source"))
+            return _fail_all(query, self._deadline.error("no response from an earlier source"))
         try:
-            return (yield from asked.source.read(asked.wanted, self._deadline))
+            return (yield from query.source.read(query.wanted, self._deadline))
         except FactoryWagerError as error:
-            return _all_failed(asked, error)
+            return _fail_all(query, error)
 
-    def _note(self, asked: _Asked, answer: SourceAnswer) -> None:
-        known = self._answers.setdefault(asked.source.name, {})
-        known.update(dict.fromkeys((each.variable for each in asked.wanted), answer))
+    def _record_answer(self, query: _SourceQuery, answer: SourceAnswer) -> None:
+        known = self._answers.setdefault(query.source.name, {})
+        known.update(dict.fromkeys((each.variable for each in query.wanted), answer))
 
 
-def _all_of(source: Source, walks: Sequence[ChainWalk]) -> list[Declaration]:
+def _list_pending_for(source: Source, walks: Sequence[ChainLookup]) -> list[Declaration]:
     """Everything that the source may still have to answer, so that it is asked once."""
     return [
-        walk.declaration for walk in walks if not walk.ended and any(link.source == source.name for link in walk.links)
+        walk.declaration
+        for walk in walks
+        if not walk.is_finished and any(link.source == source.name for link in walk.links)
     ]
 
 
-def _all_failed(asked: _Asked, error: FactoryWagerError | None) -> SourceAnswer:
+def _fail_all(query: _SourceQuery, error: FactoryWagerError | None) -> SourceAnswer:
     assert error is not None
-    return SourceAnswer({}, dict.fromkeys((each.variable for each in asked.wanted), error))
+    return SourceAnswer({}, dict.fromkeys((each.variable for each in query.wanted), error))

@@ -90,7 +90,7 @@ class EnvironmentSource:
         return f"{self.name} (${self._variable(declaration)})"
 
     def _variable(self, declaration: Declaration) -> str:
-        return declaration.named_in(self.name) or f"{self._prefix}{declaration.variable}"
+        return declaration.name_in_source(self.name) or f"{self._prefix}{declaration.variable}"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         yield from ()

@@ -1,4 +1,4 @@
-"""`Sources`: the sources that a manifest names, each opened when it is first asked."""
+"""`ProjectSources`: the sources that a manifest names, each opened when it is first asked."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from ...model.dangerous_variables import is_dangerous
 from ...model.reference import is_reference
 from ...model.settings import Settings
 from ...operations import Operations
-from ..manifest.compiled import KEEP_NOTHING, Declaration
+from ..manifest.compiled import READ_ONLY_KINDS, Declaration
 from ..outcome import ValueStatus
 from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source, SourceAttempt
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
-    from ...leases.leases import Leases
-    from ...transports.programs import Programs
+    from ...leases.leases import LeaseManager
+    from ...transports.programs import ProjectCommandRunner
     from ..project import Project
-    from .search import ChainWalk
+    from .search import ChainLookup
 
 
-class Sources:
+class ProjectSources:
     """Opens a project's sources on demand.  The arguments are those of `Resolver`."""
 
     def __init__(
@@ -37,7 +37,7 @@ class Sources:
         ask: Callable[[Declaration], Secret] | None,
         allowed: Callable[[], bool],
         settings: Settings | None,
-        leases: Leases | None,
+        leases: LeaseManager | None,
     ) -> None:
         self._project = project
         self._manifest = project.manifest
@@ -48,79 +48,85 @@ class Sources:
         self._settings = settings
         self._leases = leases
         self._stores: dict[str, StoreSource] = {}
-        self.served: str | None = None  # see `Resolver.serve`
+        self.served: str | None = None  # see `Resolver.exclude_served_file`
 
-    def opened(self, *, ask: bool, keeps: bool = False) -> Mapping[str, Source]:
+    def open_all(self, *, ask: bool, keeps: bool = False) -> Mapping[str, Source]:
         """Every source by name.  Nothing is connected yet.
 
         Args:
             ask: whether prompts are allowed.
             keeps: whether values of sources with a ``max_age`` are cached.
         """
-        return _Opened(self, ask, keeps)
+        return _LazySources(self, ask, keeps)
 
     def close(self) -> None:
         for source in self._stores.values():
             if source.operations.store is not self._operations.store:
                 source.operations.close()
 
-    def source(self, name: str, *, ask: bool, keeps: bool = False) -> Source:
+    def open_source(self, name: str, *, ask: bool, keeps: bool = False) -> Source:
         """The source of that name, of any kind."""
-        source = self._source(name, ask)
+        source = self._create_source(name, ask)
         age = self._manifest.sources[name].get("max_age")
         if age is None:
             return source
-        from ..manifest.policy import span
+        from ..manifest.policy import parse_duration
         from .cached_source import CachedSource
 
         service = f"{self._manifest.services[0]}/kept/{name}"
-        return CachedSource(source, self._operations.declared(), service, span(age).total_seconds(), writes=keeps)
+        return CachedSource(
+            source, self._operations.declared(), service, parse_duration(age).total_seconds(), writes=keeps
+        )
 
-    def _source(self, name: str, ask: bool) -> Source:
-        said = self._manifest.sources[name]
-        match said["kind"]:
+    def _create_source(self, name: str, ask: bool) -> Source:
+        source_keys = self._manifest.sources[name]
+        match source_keys["kind"]:
             case "env":
-                return EnvironmentSource(name, said.get("prefix", ""), self._environment)
+                return EnvironmentSource(name, source_keys.get("prefix", ""), self._environment)
             case "prompt":
-                return self._prompt(name, ask)
+                return self._open_prompt(name, ask)
             case "file":
-                return self._file(name)
+                return self._open_file(name)
             case "command":
                 from .command_source import CommandSource
 
-                if not said.get("command"):
+                if not source_keys.get("command"):
                     raise ArgumentValueError(f"[sources.{name}] is missing the key 'command'")
-                return CommandSource(name, said["command"], self._programs("sources", name))
+                return CommandSource(name, source_keys["command"], self._create_programs("sources", name))
             case "lease":
-                return self._lease(name, said)
-        return self.store(name)
+                return self._open_lease(name, source_keys)
+        return self.open_store(name)
 
-    def store(self, name: str) -> StoreSource:
+    def open_store(self, name: str) -> StoreSource:
         """A source that is a store: the one in use, or that of a provider."""
         if name not in self._stores:
-            said = self._manifest.sources[name]
-            service = said.get("service")
-            if said["kind"] == "store":
+            source_keys = self._manifest.sources[name]
+            service = source_keys.get("service")
+            if source_keys["kind"] == "store":
                 operations = self._operations
-            elif said["kind"] == "openbao" and not said.keys().isdisjoint(("address", "path", "auth")):
-                from .openbao_source import opened
+            elif source_keys["kind"] == "openbao" and not source_keys.keys().isdisjoint(("address", "path", "auth")):
+                from .openbao_source import open_openbao_source
 
-                credential, profile = partial(self._credential, name), self._manifest.profiles[-1]
-                store, below = opened(name, said, profile, self._environment, credential, self._allowed)
+                credential, profile = partial(self._read_credential, name), self._manifest.profiles[-1]
+                store, below = open_openbao_source(
+                    name, source_keys, profile, self._environment, credential, self._allowed
+                )
                 operations, service = self._operations.on(store), service or below
             else:
-                operations = self._of_provider(name, said["kind"])
-            self._stores[name] = StoreSource(name, operations.declared(), self._manifest, service, self._reaches)
+                operations = self._open_provider(name, source_keys["kind"])
+            self._stores[name] = StoreSource(
+                name, operations.declared(), self._manifest, service, self._may_reach_service
+            )
         return self._stores[name]
 
-    def unlock_values(self, walks: Collection[ChainWalk], deadline: Deadline) -> Flow[None]:
+    def unlock_values(self, walks: Collection[ChainLookup], deadline: Deadline) -> Flow[None]:
         """Read the protected secrets at which searches have ended, with one prompt for all of them."""
         from .references import list_referred
 
         unlocker = self._operations.unlocker
         if unlocker.ask is None and not unlocker.keys:
             return
-        locked: dict[StoreSource, list[ChainWalk]] = {}
+        locked: dict[StoreSource, list[ChainLookup]] = {}
         refs: list[Ref] = []
         for walk in walks:
             error, source = walk.failure, self._stores.get(walk.source.name) if walk.source else None
@@ -135,12 +141,12 @@ class Sources:
                 walk.value = answer.values.get(name)
                 walk.failure = None if walk.value is not None else answer.failures.get(name, walk.failure)
 
-    def compare_with_team(self, walks: Mapping[str, ChainWalk], deadline: Deadline) -> Flow[list[str]]:
+    def compare_with_team(self, walks: Mapping[str, ChainLookup], deadline: Deadline) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
         An outdated copy is replaced by the team's value.
         """
-        kinds = {name: said["kind"] for name, said in self._manifest.sources.items()}
+        kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
         own = [
             each.declaration
             for each in walks.values()
@@ -152,7 +158,7 @@ class Sources:
 
         store = (self._settings or Settings.current()).named_store
         try:
-            team = self.store(next(name for name, kind in kinds.items() if kind == "team"))
+            team = self.open_store(next(name for name, kind in kinds.items() if kind == "team"))
             shared = team.operations.until(deadline)
             copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, store)
             found = yield from copies.find_differences(own)
@@ -175,10 +181,10 @@ class Sources:
         They reach the project's own services, and those that its sources name; in a project that the user has allowed,
         all services.
         """
-        return self._reaches(ref.service)
+        return self._may_reach_service(ref.service)
 
-    def _reaches(self, service: str) -> bool:
-        named = {said["service"] for said in self._manifest.sources.values() if "service" in said}
+    def _may_reach_service(self, service: str) -> bool:
+        named = {source_keys["service"] for source_keys in self._manifest.sources.values() if "service" in source_keys}
         return service in named or service in self._manifest.services or self._allowed()
 
     def may_set(self, declaration: Declaration, value: Secret | None = None) -> bool:
@@ -194,138 +200,138 @@ class Sources:
         variable = declaration.file.variable if declaration.file is not None else declaration.variable
         if not is_dangerous(variable):
             return True
-        there = self._environment.get(variable)
-        same = value is not None and there is not None and value == Secret(os.fsencode(there))
+        current = self._environment.get(variable)
+        same = value is not None and current is not None and value == Secret(os.fsencode(current))
         return same or self._allowed()
 
-    def can_make(self, declaration: Declaration) -> bool:
+    def can_generate(self, declaration: Declaration) -> bool:
         """Whether a value that is missing can be generated and stored."""
-        from ..generation import is_made_in
+        from ..generation import is_generated_in
 
-        return is_made_in(declaration, list(self._manifest.profiles)) and self.destination(declaration) is not None
+        return is_generated_in(declaration, list(self._manifest.profiles)) and self.destination(declaration) is not None
 
     def destination(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes: the first of its chain that may be written."""
-        keeper = self._manifest.keeper(declaration)
-        return None if keeper is None else self.store(keeper)
+        keeper = self._manifest.find_writable_source(declaration)
+        return None if keeper is None else self.open_store(keeper)
 
-    def at_each_run(self, declaration: Declaration) -> ValueStatus | None:
+    def find_per_run_status(self, declaration: Declaration) -> ValueStatus | None:
         """The status of a value that is new at each run: one that is asked for, or a lease; ``None`` for any other."""
         kinds = {self._manifest.sources[link.source]["kind"] for link in declaration.chain}
         if "prompt" in kinds and self._manifest.may_prompt:
             return ValueStatus.WOULD_ASK
         return ValueStatus.WOULD_LEASE if "lease" in kinds and self._leases is None else None
 
-    def make(self, declaration: Declaration) -> Flow[tuple[Secret, str]]:
+    def generate(self, declaration: Declaration) -> Flow[tuple[Secret, str]]:
         """Generate a value and store it at once; returns it in its stored form, and where it is."""
-        from ...operations.checked import made
-        from ..generation import make
+        from ...operations.checked import get_or_create
+        from ..generation import generate_value
 
         destination = self.destination(declaration)
         assert destination is not None
-        ref = yield from destination.new(declaration)
-        programs = self._programs("secrets", declaration.variable)
+        ref = yield from destination.choose_new_ref(declaration)
+        programs = self._create_programs("secrets", declaration.variable)
         deadline = Deadline(self._operations.timeout)
-        fresh = yield from make(declaration, lambda argv: programs.printed(argv, deadline))
+        fresh = yield from generate_value(declaration, lambda argv: programs.read_output(argv, deadline))
         try:
-            stored = yield from made(destination.operations, ref, lambda: Secret(fresh.bytes))
+            stored = yield from get_or_create(destination.operations, ref, lambda: Secret(fresh.bytes))
         finally:
             fresh.wipe()
         return stored, f"{destination.place(declaration)}, generated"
 
-    def _programs(self, table: str, name: str) -> Programs:
+    def _create_programs(self, table: str, name: str) -> ProjectCommandRunner:
         """The programs that a manifest names, in its directory."""
-        from ...transports.programs import Programs
+        from ...transports.programs import ProjectCommandRunner
 
         directory = self._manifest.directory(table, name) or self._project.root
-        return Programs(directory, self._environment, self._allowed)
+        return ProjectCommandRunner(directory, self._environment, self._allowed)
 
-    def _file(self, name: str) -> Source:
-        from ...transports.repositories import top_of
+    def _open_file(self, name: str) -> Source:
+        from ...transports.repositories import find_worktree_root
         from .file_source import FileSource
 
-        path, root = self._project.file_of(name), self._project.root
+        path, root = self._project.locate_source_file(name), self._project.root
         if path is None:
             raise ArgumentValueError(f"[sources.{name}] is missing the key 'path'")
         if os.path.realpath(path) == self.served:
             return AbsentSource(name, path)
-        opener = self._manifest.sources[name].get("auth", {}).get("identity", _IDENTITY)
-        identity = partial(self._credential, name, opener)
-        return FileSource(name, path, top_of(root) or root, self._environment, self._allowed, identity)
+        opener = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
+        identity = partial(self._read_credential, name, opener)
+        return FileSource(name, path, find_worktree_root(root) or root, self._environment, self._allowed, identity)
 
-    def _lease(self, name: str, said: Mapping[str, Any]) -> Source:
-        from ...leases.lease import ISSUERS, lease_of
-        from ..manifest.policy import span
+    def _open_lease(self, name: str, source_keys: Mapping[str, Any]) -> Source:
+        from ...leases.lease import ISSUERS, build_lease_record
+        from ..manifest.policy import parse_duration
         from .lease_source import LeaseSource
 
         def auth(key: str, deadline: Deadline) -> Flow[Secret | None]:
-            at = said.get("auth", {}).get(key)
+            at = source_keys.get("auth", {}).get(key)
             if at is None:
                 return None
-            found, place = yield from self._credential(name, at, deadline)
+            found, place = yield from self._read_credential(name, at, deadline)
             if found is None:
                 raise NotFoundError(f"source {name} needs {at.rpartition(':')[2]}, which was not found in {place}")
             return found
 
         directory = self._manifest.directory("sources", name) or self._project.root
         for issuer in ISSUERS:
-            if "duration" in said.get(issuer, {}):
-                seconds = int(span(said[issuer]["duration"]).total_seconds())
-                said = {**said, issuer: {**said[issuer], "duration": seconds}}
-        lease = lease_of(name, self._manifest.project, said, directory, self._environment)
+            if "duration" in source_keys.get(issuer, {}):
+                seconds = int(parse_duration(source_keys[issuer]["duration"]).total_seconds())
+                source_keys = {**source_keys, issuer: {**source_keys[issuer], "duration": seconds}}
+        lease = build_lease_record(name, self._manifest.project, source_keys, directory, self._environment)
         return LeaseSource(name, lease, self._leases, self._allowed, auth)
 
-    def _credential(self, name: str, said: str, deadline: Deadline) -> Flow[tuple[Secret | None, str]]:
+    def _read_credential(self, name: str, location: str, deadline: Deadline) -> Flow[tuple[Secret | None, str]]:
         """The credential that opens a source, and its place.
 
         Args:
             location: an entry of another source, ``SOURCE:ENTRY``; or a reference.
         """
-        if is_reference(said):
-            source, declaration = self.source("store", ask=False), Declaration(name, {"from": said})
+        if is_reference(location):
+            source, declaration = self.open_source("store", ask=False), Declaration(name, {"from": location})
         else:
-            at, _, entry = said.partition(":")
-            source, declaration = self.source(at, ask=False), Declaration(entry, {"name": entry})
+            at, _, entry = location.partition(":")
+            source, declaration = self.open_source(at, ask=False), Declaration(entry, {"name": entry})
         read = partial(source.read, unlock=True) if isinstance(source, StoreSource) else source.read
         answer = yield from read([declaration], deadline)
         for error in answer.failures.values():
             raise error
         return answer.values.get(declaration.variable), source.place(declaration)
 
-    def _prompt(self, name: str, ask: bool) -> PromptSource:
+    def _open_prompt(self, name: str, ask: bool) -> PromptSource:
         if not self._manifest.may_prompt:
             return PromptSource(name, None, "is disabled in this profile")
         if self._ask is None:
             return PromptSource(name, None, "is unavailable without an interactive terminal")
         return PromptSource(name, self._ask if ask else None, "would ask for the value")
 
-    def _of_provider(self, name: str, kind: str) -> Operations:
-        from ...stores.provider import place_of
+    def _open_provider(self, name: str, kind: str) -> Operations:
+        from ...stores.provider import find_store_address
         from ...stores.registry import PROVIDERS, open_named
-        from ..manifest.problem import nearest
+        from ..manifest.problem import suggest_similar
 
-        kinds = ["store", *sorted(KEEP_NOTHING), *PROVIDERS.names()]
+        kinds = ["store", *sorted(READ_ONLY_KINDS), *PROVIDERS.names()]
         if kind not in kinds:
-            hint = nearest(kind, kinds) or f"choose from: {', '.join(kinds)}"
+            hint = suggest_similar(kind, kinds) or f"choose from: {', '.join(kinds)}"
             raise ArgumentValueError(f"source {name} has the unknown kind {kind!r}", hint=hint)
         settings = self._settings or Settings.current()
-        if kind == "team" and not place_of(kind, settings):
+        if kind == "team" and not find_store_address(kind, settings):
             from ...stores.team import place
 
-            where = place.name_store(self._project.directory)
+            where = place.format_store_name(self._project.directory)
             if self._project.branch:  # the file is on that branch too, so no search finds it
                 where = f"{kind}://{self._project.root}"
             settings = settings.under(store=where)
         return self._operations.on(open_named(kind, f"the source {name}", settings))
 
 
-_IDENTITY: Final = "store:age-identity"  # decrypts an age file whose source sets no identity
+_DEFAULT_IDENTITY: Final = "store:age-identity"  # decrypts an age file whose source sets no identity
 
 
-class _Opened(dict[str, Source]):
+class _LazySources(dict[str, Source]):
     """Sources by name, each made when it is first looked up."""
 
-    def __init__(self, sources: Sources, ask: bool, keeps: bool) -> None:
+    def __init__(self, sources: ProjectSources, ask: bool, keeps: bool) -> None:
         super().__init__()
         self._keeps = keeps
         self._sources = sources
@@ -334,7 +340,7 @@ class _Opened(dict[str, Source]):
     def __missing__(self, name: str) -> Source:
         source: Source
         try:
-            source = self._sources.source(name, ask=self._ask, keeps=self._keeps)
+            source = self._sources.open_source(name, ask=self._ask, keeps=self._keeps)
         except FactoryWagerError as error:
             source = FailedSource(name, error)
         self[name] = source

@@ -23,7 +23,11 @@ from ...operations.follow import check_reachable, read
 from ..manifest.compiled import Declaration, Manifest
 from .source import SourceAnswer
 
-_READ_WHOLE: Final = ("k8s", "doppler", "infisical")  # one request reads a service, so a second spelling costs nothing
+_BULK_READ_STORES: Final = (
+    "k8s",
+    "doppler",
+    "infisical",
+)  # one request reads a service, so a second spelling costs nothing
 
 
 class StoreSource:
@@ -53,16 +57,16 @@ class StoreSource:
         self._may_reach = may_reach
 
     def place(self, declaration: Declaration) -> str:
-        if declaration.kept_as is not None:
-            return f"{self.name} ({self.operations.name}: {declaration.kept_as})"
+        if declaration.foreign_entry is not None:
+            return f"{self.name} ({self.operations.name}: {declaration.foreign_entry})"
         store, entry = self.operations.name, self._entry(declaration)
-        if store in _READ_WHOLE:
-            entries = [str(ref) for ref in self.refs(declaration)]
+        if store in _BULK_READ_STORES:
+            entries = [str(ref) for ref in self.list_refs(declaration)]
         else:
             entries = [f"{service}/{entry}" for service in self._services(declaration)]
         return f"{self.name} ({store}: {', '.join(entries)})"
 
-    def refs(self, declaration: Declaration) -> list[Ref]:
+    def list_refs(self, declaration: Declaration) -> list[Ref]:
         """See `Manifest.list_refs`."""
         return self._manifest.list_refs(declaration, self.name, self._service)
 
@@ -70,11 +74,11 @@ class StoreSource:
         """The same, without the entries that are named after the variable."""
         return [Ref(service, self._entry(declaration)) for service in self._services(declaration)]
 
-    def new(self, declaration: Declaration) -> Flow[Ref]:
+    def choose_new_ref(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for its first value."""
-        return self._name_new(self._service or self._manifest.home_of(declaration.variable), declaration)
+        return self._name_new(self._service or self._manifest.find_home_service(declaration.variable), declaration)
 
-    def other(self, declaration: Declaration) -> Flow[Ref]:
+    def choose_replacement_ref(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for a value that replaces the present one.
 
         It belongs to the same project, as the present value would hide it otherwise, and to these profiles, as others
@@ -93,30 +97,30 @@ class StoreSource:
                 if value is None:
                     found = Ref(ref.service, variable)
                 elif not ignores_case(self.operations.name, ref.service):
-                    _warn_of_twin(ref, variable)
+                    _warn_of_duplicate_spelling(ref, variable)
             elif value is None:
                 continue
             own = refs[at - at % len(self._manifest.profiles)]
             return found if own == ref else (yield from self._name_new(own.service, declaration))
-        return (yield from self.new(declaration))
+        return (yield from self.choose_new_ref(declaration))
 
     def _name_new(self, service: str, declaration: Declaration) -> Flow[Ref]:
-        from ..other_names import ask_prefers_variables
+        from ..other_names import prefers_variable_names
 
         variable = self._find_variable(declaration)
-        if variable and (yield from ask_prefers_variables(self.operations, service)):
+        if variable and (yield from prefers_variable_names(self.operations, service)):
             return Ref(service, variable)
         return Ref(service, self._entry(declaration))
 
     def _find_variable(self, declaration: Declaration) -> str | None:
         """The other spelling of its entry's name."""
-        return None if declaration.named_in(self.name) else self._manifest.variable_names.get(declaration.entry)
+        return None if declaration.name_in_source(self.name) else self._manifest.variable_names.get(declaration.entry)
 
     def _find_variables(self, declarations: Sequence[Declaration]) -> dict[str, str]:
         return {each.variable: other for each in declarations if (other := self._find_variable(each))}
 
     def _entry(self, declaration: Declaration) -> str:
-        return declaration.named_in(self.name) or declaration.entry
+        return declaration.name_in_source(self.name) or declaration.entry
 
     def _services(self, declaration: Declaration) -> Sequence[str]:
         return [self._service] if self._service else self._manifest.services_of(declaration.variable)
@@ -129,9 +133,11 @@ class StoreSource:
         left: dict[str, Declaration] = {}
         try:
             for declaration in wanted:
-                if declaration.kept_as is not None:
+                if declaration.foreign_entry is not None:
                     try:
-                        yield from self._kept(operations, declaration, declaration.kept_as, answer, failures)
+                        yield from self._read_foreign(
+                            operations, declaration, declaration.foreign_entry, answer, failures
+                        )
                     except LockedError as error:
                         if not error.is_protected:
                             raise
@@ -143,7 +149,7 @@ class StoreSource:
             for service in [self._service] if self._service else self._manifest.services:
                 here = [each for each in left.values() if service in self._services(each)]
                 if here:
-                    yield from self._of_service(operations, service, here, answer, failures)
+                    yield from self._read_service(operations, service, here, answer, failures)
                     done = answer.values | failures
                     left = {name: each for name, each in left.items() if name not in done}
         except BaseException:
@@ -152,7 +158,7 @@ class StoreSource:
             raise
         return answer._replace(failures=failures)
 
-    def _of_service(
+    def _read_service(
         self,
         operations: Operations,
         service: str,
@@ -163,7 +169,7 @@ class StoreSource:
         """Read the values that stronger services do not have."""
         check_reachable(operations, service)
         names = {each.variable: self._entry(each) for each in wanted}
-        at_once = operations.name in _READ_WHOLE
+        at_once = operations.name in _BULK_READ_STORES
         others = self._find_variables(wanted) if at_once else {}
         found = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
         try:
@@ -181,7 +187,7 @@ class StoreSource:
         unused = dict(found)  # unlike `found`, it does not contain the unreadable names
         for variable, other in others.items():
             if names[variable] in unused and other in unused and found[other] != found[names[variable]]:
-                _warn_of_twin(Ref(service, names[variable]), other)
+                _warn_of_duplicate_spelling(Ref(service, names[variable]), other)
         for variable, name in (names | missing).items():
             if name in found.unreadable:
                 failures[variable] = found.unreadable[name]
@@ -190,32 +196,32 @@ class StoreSource:
         for value in unused.values():
             value.wipe()
 
-    def _kept(
+    def _read_foreign(
         self,
         operations: Operations,
         declaration: Declaration,
-        kept_as: str,
+        foreign_entry: str,
         answer: SourceAnswer,
         failures: dict[str, FactoryWagerError],
     ) -> Flow[None]:
         """An entry that a reference names, or that another program or protocol keeps."""
         value: Secret | None = None
-        reference = parse(kept_as) if is_reference(kept_as) else None
-        service = kept_as if reference is None else reference.ref.service
+        reference = parse(foreign_entry) if is_reference(foreign_entry) else None
+        service = foreign_entry if reference is None else reference.ref.service
         check_reachable(operations, service)
         if not self._may_reach(service):
             failures[declaration.variable] = AccessDeniedError(
-                f"{kept_as} is outside this project", hint="review the manifest, then run `fw allow`"
+                f"{foreign_entry} is outside this project", hint="review the manifest, then run `fw allow`"
             )
             return
         if reference is not None:
             with suppress(NotFoundError):
                 value = yield from read(operations, reference)
         else:
-            from ...tools.helpers.lookup import password_of
+            from ...tools.helpers.lookup import read_password
 
-            value = yield from password_of(operations, kept_as)
-            for entry in (yield from operations.list_foreign(kept_as)) if value is None else ():
+            value = yield from read_password(operations, foreign_entry)
+            for entry in (yield from operations.list_foreign(foreign_entry)) if value is None else ():
                 value = yield from operations.get_foreign(entry)
                 if value is not None:
                     break
@@ -223,7 +229,7 @@ class StoreSource:
             answer.values[declaration.variable] = value
 
 
-def _warn_of_twin(used: Ref, variable: str) -> None:
+def _warn_of_duplicate_spelling(used: Ref, variable: str) -> None:
     warn(
         f"{used.service} has both {variable} and {used.name}; using {used.name}, while other programs may read "
         f"{variable}. Store the right value in {variable} and delete {used.name}, both with `--service {used.service}`",

@@ -18,13 +18,13 @@ from ...project.naming import find_manifest
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...entries.protecting import Plan
-    from ...project.inventory import Place
+    from ...entries.protecting import ProtectionPlan
+    from ...project.inventory import ValueLocation
 
-_LARGEST: Final = 1 << 20  # bytes of a dotenv file
+_MAX_DOTENV_SIZE: Final = 1 << 20  # bytes of a dotenv file
 
 
-def describe_place(place: Place) -> str:
+def describe_place(place: ValueLocation) -> str:
     """Return a line for a place of a variable that the command has left as it is."""
     if place.kind == "manifest":
         return f"{place.description}, which could not be loaded: {place.error}"
@@ -33,19 +33,25 @@ def describe_place(place: Place) -> str:
     return f"{place.variable} in {requirement.describe_place(where)}{unknown}"
 
 
-def list_unreached(session: Session, plans: Sequence[Plan], others: Sequence[Place]) -> list[str]:
+def list_remaining_copies(
+    session: Session, plans: Sequence[ProtectionPlan], others: Sequence[ValueLocation]
+) -> list[str]:
     """Return a line for each place that may still have a readable copy, besides the variables' ``others``."""
     if not plans:
         return []
     found = [*_find_in_entries(session, plans, others), *_find_in_dotenv_files(session, plans)]
     if (manifest := find_manifest(session)) is not None:
-        remotes = [name for name, said in manifest.sync.items() if said["store"] != "team" or not manifest.reads_team]
+        remotes = [
+            name for name, remote in manifest.sync.items() if remote["store"] != "team" or not manifest.reads_team
+        ]
         found += [f"the remote {name}, if it was synced" for name in remotes]
     made = latest(session.store)
     return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
 
 
-def _find_in_entries(session: Session, plans: Sequence[Plan], others: Sequence[Place]) -> Iterator[str]:
+def _find_in_entries(
+    session: Session, plans: Sequence[ProtectionPlan], others: Sequence[ValueLocation]
+) -> Iterator[str]:
     operations = session.operations.locked().internally("searched for copies")
     operations.interactive = False
     own = {*(plan.ref for plan in plans), *(each.ref for each in others)}
@@ -55,18 +61,18 @@ def _find_in_entries(session: Session, plans: Sequence[Plan], others: Sequence[P
                 ref = Ref(service, name)
                 with value.lease() as view:
                     held = b"" if ref in own else bytes(view)
-                for label in _name_contained(session, plans, held):
+                for label in _list_contained(session, plans, held):
                     yield f"the secret {label_secret(session, ref)} contains {label}"
 
 
-def _find_in_dotenv_files(session: Session, plans: Sequence[Plan]) -> Iterator[str]:
+def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> Iterator[str]:
     directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
     paths = {os.path.relpath(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
     for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw env-file`
         with suppress(OSError), open(path, "rb") as file:
-            for label in _name_contained(session, plans, file.read(_LARGEST)):
+            for label in _list_contained(session, plans, file.read(_MAX_DOTENV_SIZE)):
                 yield f"the file {path} contains {label}"
 
 
-def _name_contained(session: Session, plans: Sequence[Plan], held: bytes) -> list[str]:
+def _list_contained(session: Session, plans: Sequence[ProtectionPlan], held: bytes) -> list[str]:
     return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], held)]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...backup.sheet_input import prompt_for_sheets, read_sheet_file
 from ...backup.sheet_words import WORDS
 from ...backup.sheets import format_words, new_sheets
-from ...cli.output import say
+from ...cli.output import write_stderr
 from ...errors import (
     ArgumentValueError,
     AuthenticationError,
@@ -22,19 +22,19 @@ from ...errors import (
 from ...formats.age.keys import Passphrase, PrivateKey
 from ...model import Secret
 from ...operations.checked import overwrite
-from ...stores.vault.passphrase_file import passphrase_in
-from ...transports.files.reading import FileKind, named, read_named, text_of
+from ...stores.vault.passphrase_file import read_passphrase_file
+from ...transports.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 from ..key_files import wrap_to_key_file
-from ..keys import IDENTITY, PASSPHRASE, PLUGIN, SHEET, KeyRecord, KeyRecords, Way, read_records
+from ..keys import IDENTITY, PASSPHRASE, PLUGIN, SHEET, KeyRecord, KeyRecords, UnlockOption, read_records
 from ..pinentry import find_pinentry
-from ..prompts import Person
+from ..prompts import UserPrompter
 from ..unlocking import unlock_key
 
 if TYPE_CHECKING:
     from ...cli.session import Session
 
 _SUGGESTED_WORDS: Final = 7  # ten bits each
-_SHORTEST: Final = 12  # bytes of a passphrase without a warning
+_MIN_PASSPHRASE_LENGTH: Final = 12  # bytes of a passphrase without a warning
 _SHEET_FILE: Final = FileKind("a recovery sheet", 1 << 18)
 
 
@@ -46,7 +46,7 @@ def load_records(session: Session) -> KeyRecords:
 def require_new_passphrase(session: Session, path: str | None) -> None:
     """Fail early if there is no way to get a new passphrase."""
     if path is not None:
-        with passphrase_in(path).lease() as view:
+        with read_passphrase_file(path).lease() as view:
             if not len(view):
                 raise ArgumentValueError(f"{path} is empty", hint="write the passphrase into it")
     elif not session.at_terminal and not session.dry_run:
@@ -67,7 +67,10 @@ def create_key(
     """Store a new key with a new recovery sheet, after checking that each way unlocks it."""
     key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
-    ways = [*(Way.create(PASSPHRASE, key, each) for each in passphrases), Way.create(SHEET, key, sheet_key.public)]
+    ways = [
+        *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
+        UnlockOption.create(SHEET, key, sheet_key.public),
+    ]
     ways += [_wrap_key(session, key, path) for path in key_files]
     record = KeyRecord.create(key, ways, retired, find_pinentry())
     checked = KeyRecord.decode(record.ref.name, record.encode())
@@ -82,7 +85,7 @@ def create_key(
         f"If you lose the {'passphrase' if has_passphrase else 'key'}, run `fw protect --rekey` and enter the words.",
         f"For the age command, they stand for this key: {sheet_key}",
     ]
-    say("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
+    write_stderr("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
     _store_record(session, record)
     return record
 
@@ -96,8 +99,8 @@ def add_key_files(session: Session, record: KeyRecord, key: PrivateKey, paths: S
 def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> PrivateKey:
     """Unlock a key in the usual way, or else with its recovery sheet."""
     if sheet_file is not None:
-        text = text_of(read_named(sheet_file, _SHEET_FILE, session.start_deadline()).raw)
-        return _open_with_sheet(record, read_sheet_file(session, text, named(sheet_file)))
+        text = decode_file_text(read_user_file(sheet_file, _SHEET_FILE, session.start_deadline()).raw)
+        return _open_with_sheet(record, read_sheet_file(session, text, describe_path(sheet_file)))
     if not session.at_terminal:
         return unlock_key(session, None, record, ())
     session.output.note("Unlock the current key, or press Enter to use the recovery sheet.")
@@ -127,12 +130,12 @@ def _open_with_sheet(record: KeyRecord, keys: Sequence[PrivateKey]) -> PrivateKe
 def _ask_new_passphrase(session: Session, path: str | None) -> Passphrase:
     answer: Secret
     if path is not None:
-        answer = passphrase_in(path)
+        answer = read_passphrase_file(path)
     else:
         suggestion = "-".join(secrets.choice(WORDS) for _ in range(_SUGGESTED_WORDS))
-        say(f"Choose a long passphrase, such as this random one:\n  {suggestion}")
+        write_stderr(f"Choose a long passphrase, such as this random one:\n  {suggestion}")
         answer = session.prompts.new_secret("New passphrase for protected values")
-    if len(answer) < _SHORTEST:
+    if len(answer) < _MIN_PASSPHRASE_LENGTH:
         session.output.warning(
             "this passphrase is short, so a program that copies the key could guess it; "
             "`fw protect --rekey` sets a new one"
@@ -141,10 +144,10 @@ def _ask_new_passphrase(session: Session, path: str | None) -> Passphrase:
         return Passphrase(bytes(view))
 
 
-def _wrap_key(session: Session, key: PrivateKey, path: str) -> Way:
-    with Person("", allowed=session.interactive, pinentry=find_pinentry()) as person:
+def _wrap_key(session: Session, key: PrivateKey, path: str) -> UnlockOption:
+    with UserPrompter("", allowed=session.interactive, pinentry=find_pinentry()) as person:
         made = wrap_to_key_file(f"{key}\n".encode(), path, person, session.output.warning)
-    return Way(PLUGIN if made.plugin else IDENTITY, made.wrapped, {"path": made.path, "plugin": made.plugin})
+    return UnlockOption(PLUGIN if made.plugin else IDENTITY, made.wrapped, {"path": made.path, "plugin": made.plugin})
 
 
 def _store_record(session: Session, record: KeyRecord) -> None:

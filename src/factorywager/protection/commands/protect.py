@@ -25,13 +25,13 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from ...chain.verbs.protecting import can_protect, mark_store
 from ...cli.options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.statuses import UNSEARCHED
+from ...cli.statuses import EXIT_UNSEARCHED
 from ...entries.labels import label_secret
-from ...entries.protecting import Plan, plan_protection, protect_entry, rewrite_entry
-from ...entries.purging import ROOMS
+from ...entries.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
+from ...entries.purging import JOURNAL_KINDS
 from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
 from ...formats.age.keys import PrivateKey
 from ...model import Ref, Secret
@@ -40,20 +40,20 @@ from ...model.plurals import format_count
 from ...model.secret import is_protected
 from ...model.settings import is_behind_broker
 from ...operations.limits import PlannedEntry, require_fit
-from ...project.naming import words
+from ...project.naming import format_command_argument
 from ...transports.files import lock
 from ...transports.files.private import make_directory
 from ..envelope import Envelope, encrypt_value
 from ..keys import KeyRecords
-from .copies import describe_place, list_unreached
+from .copies import describe_place, list_remaining_copies
 from .key_setup import add_key_files, create_key, load_records, open_key, require_new_passphrase
 from .selection import list_other_places, select_named, select_project
 
 if TYPE_CHECKING:
-    from ...project.inventory import Place
+    from ...project.inventory import ValueLocation
     from .documents import ProtectedSecret, Protection
 
-_SINGULAR: Final = {room.name: room.one for room in ROOMS}
+_SINGULAR: Final = {room.name: room.one for room in JOURNAL_KINDS}
 
 
 class Options(ConfirmedOptions, ProjectOptions):
@@ -127,7 +127,9 @@ def _find_all_protected(session: Session) -> list[Ref]:
 
 
 def _list_protected(session: Session, options: Options) -> Result[Protection]:
-    refs = [ref for ref in _find_all_protected(session) if not session.has_named_service or ref.service in session.own]
+    refs = [
+        ref for ref in _find_all_protected(session) if not session.has_named_service or ref.service in session.services
+    ]
     return Result(
         lambda: _describe(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
         table=Table(("SERVICE", "NAME"), refs) if refs else None,
@@ -135,7 +137,9 @@ def _list_protected(session: Session, options: Options) -> Result[Protection]:
     )
 
 
-def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Sequence[Place]) -> Result[Protection]:
+def _protect(
+    session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
+) -> Result[Protection]:
     plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
     records, stand_in = load_records(session), PrivateKey(os.urandom(32)).public
     fitting = []
@@ -148,7 +152,7 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
     session.run(require_fit(session.operations, fitting, lambda *_: hint))
     _prepare_key(session, options, records)
     changed = [plan for plan in plans if plan.readable]
-    unreached = list_unreached(session, changed, others)
+    unreached = list_remaining_copies(session, changed, others)
     left = [describe_place(each) for each in others if not each.is_protected]
     if losses := _describe_losses(plans):
         session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
@@ -156,16 +160,16 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
         for plan in plans:
             session.run(protect_entry(session.operations, plan))
     secrets = [_describe_secret(plan.ref, bool(plan.readable), plan) for plan in plans]
-    notes = [f"{options.done('added', 'add').capitalize()} the key {path}." for path in options.add_key]
+    notes = [f"{options.tense('added', 'add').capitalize()} the key {path}." for path in options.add_key]
     if already := [plan.ref for plan in plans if not plan.readable]:
         notes.append(f"Already protected: {_list_labels(session, already)}.")
     if losses and not changed:
-        notes.append(f"{options.done('deleted', 'delete').capitalize()} {losses}.")
+        notes.append(f"{options.tense('deleted', 'delete').capitalize()} {losses}.")
     if changed:
         deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
         labels = _list_labels(session, [plan.ref for plan in changed])
-        name = words(session, changed[0].ref) if len(changed) == 1 else "NAME"
-        notes.append(f"{options.done('protected', 'protect').capitalize()} {labels}{deleted}.")
+        name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
+        notes.append(f"{options.tense('protected', 'protect').capitalize()} {labels}{deleted}.")
         notes += [f"Not removed: {each}" for each in unreached]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")
     notes += [f"Not protected: {each}" for each in left]
@@ -181,9 +185,11 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
     )
 
 
-def _choose_status(others: Sequence[Place]) -> int:
+def _choose_status(others: Sequence[ValueLocation]) -> int:
     """A place that could not be read may have a readable value; another profile's source is only named."""
-    return UNSEARCHED if any(each.error and (each.is_selected or each.kind == "manifest") for each in others) else 0
+    return (
+        EXIT_UNSEARCHED if any(each.error and (each.is_selected or each.kind == "manifest") for each in others) else 0
+    )
 
 
 def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
@@ -207,7 +213,7 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
         add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
 
 
-def _describe_losses(plans: Sequence[Plan]) -> str:
+def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
     counts = [(sum(plan.versions for plan in plans), "", "previous version")]
     for room, one in _SINGULAR.items():
         counts.append((len({each for plan in plans for each in plan.runs.get(room, ())}), "the undo data of ", one))
@@ -216,7 +222,9 @@ def _describe_losses(plans: Sequence[Plan]) -> str:
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
 
 
-def _unprotect(session: Session, options: Options, refs: Sequence[Ref], others: Sequence[Place]) -> Result[Protection]:
+def _unprotect(
+    session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
+) -> Result[Protection]:
     stored = {ref: session.run(session.operations.stored().require(ref)) for ref in refs}
     changed = [ref for ref in refs if is_protected(stored[ref])]
     if not options.dry_run:
@@ -225,7 +233,7 @@ def _unprotect(session: Session, options: Options, refs: Sequence[Ref], others: 
         for ref, value in values.items():
             session.run(rewrite_entry(session.operations, ref, stored[ref], value))
             value.wipe()
-    note = f"{options.done('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    note = f"{options.tense('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
     notes = [note if changed else f"Not protected: {_list_labels(session, refs)}."]
     notes += [f"Not changed: {describe_place(each)}" for each in others if each.is_protected or each.kind == "manifest"]
     return Result(
@@ -264,19 +272,19 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
             value.wipe()
     count = format_count(len(refs), "protected secret")
-    notes = [f"{options.done('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
+    notes = [f"{options.tense('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
     added = {way.details["path"] for old in records.active for way in old.ways if "path" in way.details}
     for path in sorted(added - set(map(os.path.abspath, options.add_key))):
-        notes.append(f"{options.done('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
+        notes.append(f"{options.tense('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
     secrets = [_describe_secret(ref, changed=True) for ref in refs]
     return Result(lambda: _describe(session, options, "rekey", secrets), note=notes)
 
 
 def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
-    return shown(", ".join(label_secret(session, ref) for ref in refs))
+    return escape_text(", ".join(label_secret(session, ref) for ref in refs))
 
 
-def _describe_secret(ref: Ref, changed: bool, plan: Plan | None = None) -> ProtectedSecret:
+def _describe_secret(ref: Ref, changed: bool, plan: ProtectionPlan | None = None) -> ProtectedSecret:
     versions, runs = (0, {}) if plan is None else (plan.versions, {room: len(ids) for room, ids in plan.runs.items()})
     return {"service": ref.service, "name": ref.name, "changed": changed, "versions": versions, "runs": runs}
 

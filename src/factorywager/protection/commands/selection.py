@@ -13,11 +13,11 @@ from ...model import Ref
 from ...model.ref import describe_store, entry_name, is_reserved, is_variable
 from ...model.reference import holds_reference
 from ...project import current
-from ...project.naming import to_change
+from ...project.naming import resolve_for_changing
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.inventory import Inventory, Place
+    from ...project.inventory import Inventory, ValueLocation
 
 
 def select_named(session: Session, names: Sequence[str]) -> list[Ref]:
@@ -55,7 +55,7 @@ def select_project(session: Session) -> list[Ref]:
     return refs
 
 
-def list_other_places(session: Session, refs: Collection[Ref], *, is_project: bool) -> list[Place]:
+def list_other_places(session: Session, refs: Collection[Ref], *, is_project: bool) -> list[ValueLocation]:
     """Return the places that the variables of these entries have besides them, and manifests that could not be read."""
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
         if refs and (inventory := current.find_inventory(session)) is not None:
@@ -73,18 +73,18 @@ def list_other_places(session: Session, refs: Collection[Ref], *, is_project: bo
 
 def _find_entry(session: Session, name: str) -> Ref:
     """Return the secret of this name, or else a tool's credentials."""
-    ref = to_change(session, name)
+    ref = resolve_for_changing(session, name)
     if ":" not in name or session.has_named_service or session.run(session.operations.exists(ref)):
         return ref
     return session.run(find_login(session.operations, name)) or ref
 
 
-def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, Place | None]:
+def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, ValueLocation | None]:
     """The project's entries in the store in use, or the named profile's; one that is not declared has no place."""
     manifests = [each.manifest for each in inventory.resolvers]
     places = {ref: each for each in inventory.places if (ref := _find_ref(session, each)) is not None}
     services = [service for each in manifests for service in each.services]
-    entries: dict[Ref, Place | None] = {**places}
+    entries: dict[Ref, ValueLocation | None] = {**places}
     if session.settings.profiles:
         entries = {ref: each for ref, each in places.items() if each.is_selected and ref.service not in services}
         selected = [each for each in manifests if each.profiles[-1] == manifests[0].profiles[-1]]
@@ -95,11 +95,11 @@ def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, Place | N
     return entries
 
 
-def _find_ref(session: Session, place: Place) -> Ref | None:
+def _find_ref(session: Session, place: ValueLocation) -> Ref | None:
     return place.ref if place.operations is not None and place.operations.name == session.store else None
 
 
-def _is_named(name: str, ref: Ref, place: Place | None) -> bool:
+def _is_named(name: str, ref: Ref, place: ValueLocation | None) -> bool:
     declared = () if place is None else (place.variable, place.declaration.entry)
     spellings = {entry_name(each) if is_variable(each) else each for each in (name, ref.name)}
     return name in declared or len(spellings) == 1

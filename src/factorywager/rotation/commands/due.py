@@ -7,22 +7,22 @@ from datetime import datetime
 from typing import TYPE_CHECKING, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import iso, local
-from ...cli.statuses import PERSON
+from ...cli.spans import format_iso, format_local
+from ...cli.statuses import EXIT_NEEDS_ATTENTION
 from ...entries.labels import label_secret
 from ...errors import FactoryWagerError, NotFoundError
 from ...ledger.journal import Journal
-from ...ledger.leaks import known
+from ...ledger.leaks import list_leaks
 from ...model import Ref
 from ...project import current
 from ...project.leftovers import warn_if_hidden
 from ...project.manifest.policy import has_policy
-from ...project.team_file import in_team_file
+from ...project.team_file import find_in_team_file
 from ...project.trust import Trust
-from ..planned import Planned
-from ..planned import plan as planned
-from ..rotated import Rotated
-from .report import name_copies, note_of, shown
+from ..planned import ScheduledRotation
+from ..planned import plan_rotations as planned
+from ..rotated import RotationRecord
+from .report import build_rotations_result, describe_rotation, warn_of_copies
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -30,15 +30,15 @@ if TYPE_CHECKING:
     from .documents import RotationsShown
 
 
-def plan(session: Session) -> Result[RotationsShown]:
+def show_plan(session: Session) -> Result[RotationsShown]:
     """Show the policies of the project's values, and their dates."""
-    found = _planned(session)
+    found = _load_plans(session)
     rows = [
         (
             each.variable,
             str(each.ref),
             "-" if each.task is None else each.task.driver,
-            local(each.due and each.due.at),
+            format_local(each.due and each.due.at),
             each.person or "-",
         )
         for each in found
@@ -52,7 +52,7 @@ def plan(session: Session) -> Result[RotationsShown]:
                 "service": each.ref.service,
                 "name": each.ref.name,
                 "driver": None if each.task is None else each.task.driver,
-                "due": iso(each.due and each.due.at),
+                "due": format_iso(each.due and each.due.at),
                 "person": each.person,
             }
             for each in found
@@ -66,13 +66,13 @@ def plan(session: Session) -> Result[RotationsShown]:
     )
 
 
-def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[RotationsShown]:
+def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[RotationsShown]:
     """Continue open rotations, then rotate the values that are due.
 
     Values that need a person are left as they are, and reported by the exit status.
     """
-    plans = _planned(session)
-    services = {*session.own, session.shared, *(each.ref.service for each in plans)}
+    plans = _load_plans(session)
+    services = {*session.services, session.shared_service, *(each.ref.service for each in plans)}
     journals = [each for each in session.run(rotations.journals()) if each.items[0].service in services]
     unfinished = [each for each in journals if each.unfinished]
     leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
@@ -88,33 +88,35 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
     if dry_run:
         notes = [f"would resume the rotation of {label_secret(session, each.items[0].ref)}" for each in unfinished]
         notes += [f"would rotate {each.variable}" for each in wanted if each.person is None]
-        return shown(
+        return build_rotations_result(
             session,
             [],
             notes or "no secrets are due for rotation; nothing would change",
-            status=_status(session, wanted, skipped),
+            status=_warn_needs_attention(session, wanted, skipped),
         )
-    result = resumed(session, rotations, unfinished, ended=leaked)
+    result = resume_rotations(session, rotations, unfinished, ended=leaked)
     done, notes, failure = [], list(result.notes), result.failure
     for each in wanted:
         if each.task is None or each.person is not None:
             continue
         try:
-            name_copies(session, rotations, each.task)
+            warn_of_copies(session, rotations, each.task)
             done.append(session.run(rotations.rotate(each.task)))
         except FactoryWagerError as error:
-            failure = _either(session, failure, error)
+            failure = _keep_latest_error(session, failure, error)
         else:
-            notes.append(note_of(session, done[-1]))
+            notes.append(describe_rotation(session, done[-1]))
             warn_if_hidden(session, each.task.ref)
-    status = _status(session, wanted, skipped)
-    return shown(session, done, notes or "no secrets are due for rotation", status=status, failure=failure)
+    status = _warn_needs_attention(session, wanted, skipped)
+    return build_rotations_result(
+        session, done, notes or "no secrets are due for rotation", status=status, failure=failure
+    )
 
 
-def resumed(
+def resume_rotations(
     session: Session,
     rotations: Rotations,
-    journals: Sequence[Journal[Rotated]],
+    journals: Sequence[Journal[RotationRecord]],
     *,
     waits: bool = True,
     force: bool = False,
@@ -131,28 +133,28 @@ def resumed(
             waiting = waits and journal.items[0].ref not in ended
             done.append(session.run(rotations.resume(journal, waits=waiting, force=force)))
         except FactoryWagerError as error:
-            failure = _either(session, failure, error)
-    return shown(session, done, [note_of(session, each) for each in done], failure=failure)
+            failure = _keep_latest_error(session, failure, error)
+    return build_rotations_result(session, done, [describe_rotation(session, each) for each in done], failure=failure)
 
 
-def _planned(session: Session) -> list[Planned]:
+def _load_plans(session: Session) -> list[ScheduledRotation]:
     try:
         project = current.project(session)
     except NotFoundError:
         return []
-    leaks = session.run(known(session.operations))
+    leaks = session.run(list_leaks(session.operations))
     found = session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
     if project.manifest.reads_team and session.store != "team":
         declared, here = project.manifest.declarations, {each.variable for each in found}
         others = [name for name, each in declared.items() if name not in here and has_policy(each)]
-        if shared := in_team_file(project.manifest, others):
+        if shared := find_in_team_file(project.manifest, others):
             session.output.warning(
                 f"skipped {', '.join(shared)} (stored in the team file); run this command again with `--store team`"
             )
     return found
 
 
-def _list_refs(planned: Planned) -> list[Ref]:
+def _list_refs(planned: ScheduledRotation) -> list[Ref]:
     return [planned.ref, *(Ref(planned.ref.service, name) for name in (planned.task.also if planned.task else ()))]
 
 
@@ -160,13 +162,15 @@ def _is_protected(session: Session, service: str, names: Sequence[str]) -> bool:
     return bool(session.run(session.operations.find_protected(service, names)))
 
 
-def _flag_protected(session: Session, planned: Planned) -> Planned:
+def _flag_protected(session: Session, planned: ScheduledRotation) -> ScheduledRotation:
     if planned.person or not _is_protected(session, planned.ref.service, [ref.name for ref in _list_refs(planned)]):
         return planned
     return planned._replace(person=f"it is protected; run `fw rotate {planned.variable}` in a terminal")
 
 
-def _status(session: Session, wanted: Sequence[Planned], skipped: Sequence[Journal[Rotated]]) -> int:
+def _warn_needs_attention(
+    session: Session, wanted: Sequence[ScheduledRotation], skipped: Sequence[Journal[RotationRecord]]
+) -> int:
     """Report the values that need a person; returns the exit status."""
     waiting = [each for each in wanted if each.person is not None]
     for each in waiting:
@@ -176,10 +180,10 @@ def _status(session: Session, wanted: Sequence[Planned], skipped: Sequence[Journ
             f"{label_secret(session, rotated.ref)} is protected, so its rotation was not resumed; run "
             f"`{rotated.command('--resume')}` in a terminal"
         )
-    return PERSON if waiting or skipped else 0
+    return EXIT_NEEDS_ATTENTION if waiting or skipped else 0
 
 
-def _either(session: Session, before: BaseException | None, error: FactoryWagerError) -> FactoryWagerError:
+def _keep_latest_error(session: Session, before: BaseException | None, error: FactoryWagerError) -> FactoryWagerError:
     """The error to end with; the one before is reported now."""
     if isinstance(before, FactoryWagerError):
         session.output.error(before)

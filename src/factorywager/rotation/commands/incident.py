@@ -6,23 +6,23 @@ import time
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from ...cli.output import shown as escape
+from ...cli.output import escape_text as escape
 from ...cli.results import Result, Table
-from ...cli.statuses import PERSON
+from ...cli.statuses import EXIT_NEEDS_ATTENTION
 from ...entries.labels import label_secret
 from ...errors import CanceledError, FactoryWagerError
 from ...model.plurals import format_count
 from ...model.ref import describe_store
-from ...model.reference import written
-from ...project.naming import find_declared_variable, words
+from ...model.reference import format_reference
+from ...project.naming import find_declared_variable, format_command_argument
 from ..checklist import Checklist, Step
 from . import revoking
-from .report import note_of
+from .report import describe_rotation
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...model import Ref
-    from ..rotations import Rotations, Task
+    from ..rotations import Rotations, RotationTask
     from .documents import RotationsShown
     from .rotate import Options
 
@@ -34,7 +34,7 @@ _AFTERWARDS: Final = (
     "this covers only {store}; also replace what `fw checkup` finds in files, the secrets in team files and other "
     "stores (--store), and your browser sessions"
 )
-_SHOWN: Final = {"replace": "to replace", "revoke": "to revoke", "done": "done", "ignored": "not a secret"}
+_STEP_LABELS: Final = {"replace": "to replace", "revoke": "to revoke", "done": "done", "ignored": "not a secret"}
 
 
 class IncidentRotation:
@@ -49,8 +49,8 @@ class IncidentRotation:
         session: Session,
         options: Options,
         rotations: Rotations,
-        plan: Callable[[str, str | None], Task],
-        perform: Callable[[Task], object],
+        plan: Callable[[str, str | None], RotationTask],
+        perform: Callable[[RotationTask], object],
     ) -> None:
         self._session, self._options, self._rotations = session, options, rotations
         self._plan, self._perform = plan, perform
@@ -105,7 +105,9 @@ class IncidentRotation:
         for journal in session.run(self._rotations.journals()):
             if journal.unfinished and journal.items[0].leaked and journal.items[0].ref in steps:
                 try:
-                    session.output.note(note_of(session, session.run(self._rotations.resume(journal, waits=False))))
+                    session.output.note(
+                        describe_rotation(session, session.run(self._rotations.resume(journal, waits=False)))
+                    )
                 except CanceledError:
                     raise
                 except FactoryWagerError as error:
@@ -132,10 +134,10 @@ class IncidentRotation:
             except FactoryWagerError as error:
                 session.output.error(error)
 
-    def _choose(self, ref: Ref, title: str) -> Task | None:
+    def _choose(self, ref: Ref, title: str) -> RotationTask | None:
         """Return the rotation to perform now, if there is one."""
         session = self._session
-        name = find_declared_variable(session, ref) or written(ref)
+        name = find_declared_variable(session, ref) or format_reference(ref)
         task = self._plan(name, None)
         is_manual = task.driver == "by-hand"
         if not session.at_terminal:
@@ -158,21 +160,25 @@ class IncidentRotation:
     def _revoke(self, ref: Ref, *, is_gone: bool) -> None:
         """Have the issuer or the user revoke the leaked value, unless the driver has."""
         session = self._session
-        old = [each for each in revoking.old_values(session, ref) if each.leak is not None]
-        notes, left, how = revoking.send(session, ref, old, None)
+        old = [each for each in revoking.list_old_values(session, ref) if each.leak is not None]
+        notes, left, how = revoking.revoke_at_issuer(session, ref, old, None)
         for note in notes:
             session.output.note(note)
         if not (left or (is_gone and not old)) or not session.at_terminal:
             return
         if session.prompts.confirm(f"{how or 'Revoke the old value with its issuer.'} Have you revoked it?"):
-            revoking.tell(session, ref, left)
+            revoking.mark_revoked(session, ref, left)
             session.run(self._checklist.finish([ref]))
 
     def _report(self, steps: Mapping[Ref, Step], *, has_run: bool) -> Result[RotationsShown]:
         session, left = self._session, _list_open(steps)
         commands = {"replace": "fw rotate {} --leaked", "revoke": "fw revoke {}"}
         rows = [
-            (label_secret(session, ref), _SHOWN[step], commands.get(step, "-").format(words(session, ref)))
+            (
+                label_secret(session, ref),
+                _STEP_LABELS[step],
+                commands.get(step, "-").format(format_command_argument(session, ref)),
+            )
             for ref, step in steps.items()
         ]
         notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done"]
@@ -194,7 +200,7 @@ class IncidentRotation:
             },
             table=Table(("SECRET", "STATE", "NEXT STEP"), rows) if rows else None,
             note=[*notes, _AFTERWARDS.format(store=describe_store(session.store))],
-            status=PERSON if left and not session.dry_run else 0,
+            status=EXIT_NEEDS_ATTENTION if left and not session.dry_run else 0,
         )
 
 

@@ -8,33 +8,34 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import iso_of, local
+from ...cli.spans import format_iso_seconds, format_local
 from ...entries.labels import label_secret
 from ...errors import CorruptError, FactoryWagerError
 from ...ledger.journal import Journal, Stage
-from ...matching.accesses import holds, secrets_in
-from ...matching.parts import parts
+from ...matching.accesses import contains_secret, list_contained_secrets
+from ...matching.parts import find_secret_parts
 from ...model import Ref
-from ...model.ref import typed
+from ...model.ref import format_ref_arguments
 from ...model.shell import quote_argument
 from ...project.team_changes import find_other_copies
-from ..rotated import Rotated, said
-from ..rotations import texts_of
+from ..rotated import RotationRecord, describe_state
+from ..rotations import read_text_values
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ..rotations import Rotations, Task
+    from ..rotations import Rotations, RotationTask
     from .documents import RotationsShown
 
 
-def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
+def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -> None:
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
-        for ref, host in session.run(rotations.copies(task)):
+        for ref, host in session.run(rotations.find_copies(task)):
             also = f"use `--also {quote_argument(ref.name)}` to rotate both"
             if ref.service != task.ref.service:
                 session.output.warning(
-                    f"{ref} also contains the old value and will not be updated; update it with {_edit(session, ref)}"
+                    f"{ref} also contains the old value and will not be updated; update it with "
+                    f"{_format_edit_command(session, ref)}"
                 )
             elif host is not None:
                 session.output.warning(
@@ -43,25 +44,25 @@ def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
             else:
                 session.output.warning(f"{ref.name} also contains the old value and will not be updated; {also}")
     with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
-        _name_team_copies(session, task)
+        _warn_of_team_copies(session, task)
 
 
-def _name_team_copies(session: Session, task: Task) -> None:
+def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     """Warn of other entries with the old value in the team file, or with ``--store team`` in the user's own store."""
     other = find_other_copies(session)
     if other is None:
         return
-    secrets = secrets_in(session.run(session.operations.require(task.ref)).reveal())
-    for ref, text in session.run(texts_of(other.operations, task.ref.service, everywhere=False)).items():
-        if ref.name not in (task.ref.name, *task.also) and holds(text, secrets):
-            edit = f"`fw edit --store {other.operations.name} {typed(ref)}`"
+    secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
+    for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
+        if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
+            edit = f"`fw edit --store {other.operations.name} {format_ref_arguments(ref)}`"
             session.output.warning(
                 f"{ref} in {other.place} also contains the old value and will not be updated; update it with {edit}"
             )
 
 
 @contextmanager
-def name_kept_secrets(session: Session, task: Task) -> Iterator[None]:
+def warn_of_kept_secrets(session: Session, task: RotationTask) -> Iterator[None]:
     """Around the rotation of a leaked entry: warn of the secrets in it that have leaked too, and were not replaced."""
     before = _read_secrets(session, task.ref) if task.leaked else {}
     yield
@@ -76,17 +77,17 @@ def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
     """The names of the secrets within an entry, by their texts."""
     with suppress(CorruptError):  # it is no text
         if (value := session.run(session.operations.get(ref))) is not None:
-            found = parts(value.reveal())
+            found = find_secret_parts(value.reveal())
             value.wipe()
             return {part.text: part.name for part in found if found.is_certain}
     return {}
 
 
-def _edit(session: Session, ref: Ref) -> str:
-    return f"`fw edit {typed(ref)}{session.store_option}`"
+def _format_edit_command(session: Session, ref: Ref) -> str:
+    return f"`fw edit {format_ref_arguments(ref)}{session.store_option}`"
 
 
-def note_of(session: Session, journal: Journal[Rotated], *, remind: bool = True) -> str:
+def describe_rotation(session: Session, journal: Journal[RotationRecord], *, remind: bool = True) -> str:
     """The outcome of a rotation, in a sentence.
 
     Args:
@@ -104,14 +105,14 @@ def note_of(session: Session, journal: Journal[Rotated], *, remind: bool = True)
                 f"{done}; the old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}"
             )
         return done
-    until = f"after {iso_of(rotated.waits_until)}" if rotated.waits_until else "later"
+    until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = f"{rotated.command('--resume')}{session.store_option}"
     return f"the rotation of {name} is waiting; run `{resume}` {until} to finish it"
 
 
-def shown(
+def build_rotations_result(
     session: Session,
-    journals: Sequence[Journal[Rotated]],
+    journals: Sequence[Journal[RotationRecord]],
     note: str | Sequence[str],
     *,
     state: str | None = None,
@@ -125,7 +126,7 @@ def shown(
         state: the state of all of them, if the journals do not have it.
         listed: whether a table shows them.
     """
-    rows = [_row(journal, state or said(journal)) for journal in journals]
+    rows = [_build_row(journal, state or describe_state(journal)) for journal in journals]
     document = {"store": session.store, "rotations": rows, "planned": [], "dry_run": session.dry_run}
     table = Table(
         ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
@@ -135,7 +136,7 @@ def shown(
                 row["state"],
                 row["driver"],
                 *(
-                    local(row[key] and datetime.fromisoformat(row[key]), seconds=True)
+                    format_local(row[key] and datetime.fromisoformat(row[key]), seconds=True)
                     for key in ("begun", "waits_until")
                 ),
             )
@@ -151,7 +152,7 @@ def shown(
     )
 
 
-def _row(journal: Journal[Rotated], state: str) -> Mapping[str, Any]:
+def _build_row(journal: Journal[RotationRecord], state: str) -> Mapping[str, Any]:
     (rotated,) = journal.items
     waits = rotated.waits_until if state in ("installed", "draining") else None
     return {
@@ -160,6 +161,6 @@ def _row(journal: Journal[Rotated], state: str) -> Mapping[str, Any]:
         "also": list(rotated.names[1:]),
         "driver": rotated.driver,
         "state": state,
-        "begun": iso_of(journal.begun),
-        "waits_until": None if waits is None else iso_of(waits),
+        "begun": format_iso_seconds(journal.begun),
+        "waits_until": None if waits is None else format_iso_seconds(waits),
     }

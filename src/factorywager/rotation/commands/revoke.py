@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument, flag, option
+from ...cli.options import DryRunOptions, argument, flag, option
 from ...cli.results import Result
 from ...cli.session import Session
 from ...entries.labels import label_secret
 from ...errors import InteractionRequiredError, NotFoundError
 from ...ledger import leaks
-from ...project.naming import to_change, words
+from ...project.naming import format_command_argument, resolve_for_changing
 from ...project.team_changes import choose_session, find_other_copies
 from . import revoking
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .documents import Revoked
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     EXCLUSIVE = (("by_hand", "undo", "yes"), ("by_hand", "at"), ("undo", "at"))
 
     name: str = argument("NAME", "name of the secret")
@@ -34,7 +34,7 @@ class Options(RehearsedOptions):
     )
     undo: bool = flag("--undo", help="mark the values as valid again, so that `fw scan` searches for them")
     at: str | None = option(
-        "--at", "URL", "URL of a self-hosted issuer, such as your own GitLab server", read=revoking.issuer_address
+        "--at", "URL", "URL of a self-hosted issuer, such as your own GitLab server", read=revoking.parse_issuer_url
     )
     yes: bool = flag("--yes", "-y", help="send the values to their issuer without asking for confirmation")
 
@@ -42,44 +42,53 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[Revoked]:
     if not options.undo:
         session.allow_protected()
-    if find_other_copies(session) is not None and not revoking.old_values(session, to_change(session, options.name)):
+    if find_other_copies(session) is not None and not revoking.list_old_values(
+        session, resolve_for_changing(session, options.name)
+    ):
         session = choose_session(session, options.name)
-    ref = to_change(session, options.name)
+    ref = resolve_for_changing(session, options.name)
     if options.undo:
         return _undo(session, options, ref)
-    old = revoking.old_values(session, ref)
+    old = revoking.list_old_values(session, ref)
     if not old:
         if not session.run(session.operations.exists(ref)):
             raise session.operations.missing(ref)
-        rotate = f"to replace the current value, run `fw rotate {words(session, ref)} --leaked`"
-        return _result(session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}")
+        rotate = f"to replace the current value, run `fw rotate {format_command_argument(session, ref)} --leaked`"
+        return _build_result(
+            session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}"
+        )
     if not options.dry_run and (other := find_other_copies(session)) is not None:
         other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
     notes, left, how = revoking.RevocationOutcome([], old)
     if not options.by_hand:
-        notes, left, how = revoking.send(session, ref, old, options.at, yes=options.yes)
+        notes, left, how = revoking.revoke_at_issuer(session, ref, old, options.at, yes=options.yes)
     if left and not options.dry_run:
         if not options.by_hand:
-            _ask(session, ref, how, notes)
-        revoking.tell(session, ref, left)
+            _confirm_revoked(session, ref, how, notes)
+        revoking.mark_revoked(session, ref, left)
     if left:
         noted = "would mark" if options.dry_run else "noted"
         notes.append(
-            f"{noted} {_old(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores revoked values)"
+            f"{noted} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores "
+            "revoked values)"
         )
-    return _result(session, ref, len(old), notes)
+    return _build_result(session, ref, len(old), notes)
 
 
 def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
     if options.dry_run:
-        return _result(session, ref, 0, f"would mark the old values of {label_secret(session, ref)} as valid again")
-    number = session.run(leaks.take_back(session.operations, ref))
+        return _build_result(
+            session, ref, 0, f"would mark the old values of {label_secret(session, ref)} as valid again"
+        )
+    number = session.run(leaks.undo_revocation(session.operations, ref))
     if not number:
         raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
-    return _result(session, ref, 0, f"`fw scan` will search for {_old(number)} of {label_secret(session, ref)} again")
+    return _build_result(
+        session, ref, 0, f"`fw scan` will search for {_format_old_values(number)} of {label_secret(session, ref)} again"
+    )
 
 
-def _ask(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
+def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
     """Ask whether a person has revoked what is left, once they know what has become of the rest.
 
     Raises:
@@ -92,15 +101,15 @@ def _ask(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
             InteractionRequiredError,
             f"an old value may still be valid. {how}",
             ref,
-            hint=f"after revoking it, run `fw revoke {words(session, ref)} --done`",
+            hint=f"after revoking it, run `fw revoke {format_command_argument(session, ref)} --done`",
         )
 
 
-def _old(number: int) -> str:
+def _format_old_values(number: int) -> str:
     return "the old value" if number == 1 else f"{number} old values"
 
 
-def _result(session: Session, ref: Ref, revoked: int, note: str | list[str]) -> Result[Revoked]:
+def _build_result(session: Session, ref: Ref, revoked: int, note: str | list[str]) -> Result[Revoked]:
     return Result(
         lambda: {
             "service": ref.service,

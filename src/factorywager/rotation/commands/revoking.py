@@ -11,16 +11,16 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...detection.tokens import find_all
 from ...entries.labels import label_secret
 from ...errors import ConflictError, FactoryWagerError
 from ...ledger import leaks
 from ...model import Secret
-from ...operations.earlier_values import EarlierValue, earlier
-from ...project.naming import words
+from ...operations.earlier_values import PreviousVersion, find_previous_versions
+from ...project.naming import format_command_argument
 from ...project.team_changes import find_other_copies
-from ...stores.origin import origin
+from ...stores.origin import parse_origin
 from .. import revocation
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ...model import Ref
 
 
-def issuer_address(text: str) -> str:
+def parse_issuer_url(text: str) -> str:
     """The address of an issuer's server, which may be below a path.
 
     Raises:
@@ -37,7 +37,7 @@ def issuer_address(text: str) -> str:
     found = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
     server, path = (text, "") if found is None else found.groups()
     hint = "use the form https://HOST[:PORT][/PATH]"
-    return origin(server, 443 if server.startswith("https") else 80, "the issuer's URL", hint) + path
+    return parse_origin(server, 443 if server.startswith("https") else 80, "the issuer's URL", hint) + path
 
 
 class RevocationOutcome(NamedTuple):
@@ -50,30 +50,30 @@ class RevocationOutcome(NamedTuple):
     """
 
     notes: list[str]
-    left: list[EarlierValue]
+    left: list[PreviousVersion]
     how: str = ""
 
 
-def old_values(session: Session, ref: Ref) -> list[EarlierValue]:
+def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
     """The earlier values of an entry that may still be valid, without one that it has again."""
     was_locked = not session.unlocker.keys
-    known = session.run(leaks.look(session.operations))
-    kept = session.run(earlier(session.operations, {ref}, known, asks=True, decrypts=True)).values
+    known = session.run(leaks.read_leak_records(session.operations))
+    kept = session.run(find_previous_versions(session.operations, {ref}, known, asks=True, decrypts=True)).values
     present = session.run(session.operations.get_readable(ref.service, [ref.name])).get(ref.name)
     if was_locked and session.unlocker.keys:  # now the leak records can be compared exactly
-        return old_values(session, ref)
+        return list_old_values(session, ref)
     return [each for each in kept if each.value is None or each.value != present]
 
 
-def tell(session: Session, ref: Ref, old: Sequence[EarlierValue]) -> None:
+def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
     """Write down that these values are revoked."""
     values = [each.value for each in old if each.value is not None]
     lost = [each.leak for each in old if each.leak is not None]
-    session.run(leaks.revoke(session.operations, ref, values, int(time.time()), lost))
+    session.run(leaks.record_revocation(session.operations, ref, values, int(time.time()), lost))
 
 
-def send(
-    session: Session, ref: Ref, old: Sequence[EarlierValue], at: str | None, *, yes: bool = False
+def revoke_at_issuer(
+    session: Session, ref: Ref, old: Sequence[PreviousVersion], at: str | None, *, yes: bool = False
 ) -> RevocationOutcome:
     """Send the tokens in old values to issuers that revoke what they are sent, after a question.
 
@@ -85,7 +85,7 @@ def send(
         ConflictError: an entry has one of them now; the other tokens of that value were sent.
         StoreError: it is not known whether the issuer has revoked one.
     """
-    sender = _Sender(session, ref, at, yes=yes)
+    sender = _TokenRevoker(session, ref, at, yes=yes)
     left = []
     try:
         for each in old:
@@ -105,7 +105,7 @@ def send(
     return RevocationOutcome(sender.notes, left, " ".join(dict.fromkeys(sender.how)))
 
 
-class _Sender:
+class _TokenRevoker:
     """Revokes the old values of one entry, token by token.
 
     Attributes:
@@ -118,13 +118,13 @@ class _Sender:
         self._ref = ref
         self._at = at
         self._yes = yes
-        self._known = session.run(leaks.look(session.operations))
+        self._known = session.run(leaks.read_leak_records(session.operations))
         self._outcomes: dict[str, bool] = {}  # by token: several old values may have the same one
         self.notes: list[str] = []
         self.how: list[str] = []
         self.holders: dict[str, None] = {}
 
-    def revoke_value(self, old: EarlierValue) -> bool:
+    def revoke_value(self, old: PreviousVersion) -> bool:
         """Revoke and record what issuers revoke; returns whether that was every secret in the value."""
         issued, others = revocation.find_secrets(old.value, self._at)
         is_single = len(issued) + len(others) == 1
@@ -135,7 +135,7 @@ class _Sender:
                 "the old value contains tokens from several issuers, so you must confirm each token before it is sent "
                 "to the --at server"
             )
-        name = shown(label_secret(self._session, self._ref))
+        name = escape_text(label_secret(self._session, self._ref))
         revoked: list[Secret] = []
         is_done = False
         try:
@@ -151,12 +151,14 @@ class _Sender:
             is_done = not valid and not others
         finally:
             if is_done and not self._session.dry_run:
-                tell(self._session, self._ref, [old])
+                mark_revoked(self._session, self._ref, [old])
             elif revoked and not self._session.dry_run:  # so that a second attempt sends only the rest
-                self._session.run(leaks.revoke(self._session.operations, self._ref, revoked, int(time.time())))
+                self._session.run(
+                    leaks.record_revocation(self._session.operations, self._ref, revoked, int(time.time()))
+                )
         return is_done
 
-    def _send(self, issued: revocation.Issued, what: str, *, yes: bool) -> bool:
+    def _send(self, issued: revocation.RevocableToken, what: str, *, yes: bool) -> bool:
         """Send one token, if the user agrees and no entry has it; returns whether it is revoked."""
         session, issuer = self._session, issued.interface.issuer
         side_effect = issued.interface.side_effect
@@ -186,25 +188,27 @@ class _Sender:
     def _find_holders(self, credential: str) -> list[str]:
         """The entries that use a token now, also in the team file."""
         session = self._session
-        found = list(map(str, session.run(revocation.holders(session.operations, self._ref, credential))))
+        found = list(map(str, session.run(revocation.find_holders(session.operations, self._ref, credential))))
         if (other := find_other_copies(session)) is not None:
             with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
-                there = session.run(revocation.holders(other.operations, self._ref, credential))
+                there = session.run(revocation.find_holders(other.operations, self._ref, credential))
                 found += [f"{ref} in {other.place}" for ref in there]
         return found
 
 
-def after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
+def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
     """Revoke the leaked value at the end of `rotate --leaked`; returns messages for the user.
 
     The entry has its new value by now, so no failure here fails the command.
     """
-    old = [each for each in old_values(session, ref) if each.leak is not None]
+    old = [each for each in list_old_values(session, ref) if each.leak is not None]
     try:
-        notes, left, how = send(session, ref, old, at)
+        notes, left, how = revoke_at_issuer(session, ref, old, at)
     except FactoryWagerError as error:
         notes, left, how = [error.message], old, ""
     if left:
         then = f"{how} Then run" if how else "To try again, run"
-        notes.append(f"the old value stays valid until it is revoked. {then} `fw revoke {words(session, ref)}`")
+        notes.append(
+            f"the old value stays valid until it is revoked. {then} `fw revoke {format_command_argument(session, ref)}`"
+        )
     return notes

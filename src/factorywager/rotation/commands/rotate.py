@@ -25,42 +25,49 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ...api import database
-from ...cli.options import ReadingOptions, RehearsedOptions, flag, option, optional, repeated
+from ...cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import span
+from ...cli.spans import parse_duration_option
 from ...cli.terminal.secret_input import read_secret
 from ...entries.labels import label_secret
 from ...errors import ArgumentValueError, NotFoundError
 from ...model import Ref, standard_names
 from ...project import current
-from ...project.demands import warn_of_rules
+from ...project.demands import warn_if_invalid
 from ...project.leftovers import warn_if_hidden, warn_if_unused
-from ...project.naming import declared, find_project, list_declarations, select_service, to_change, words
+from ...project.naming import (
+    find_named_declaration,
+    find_project,
+    format_command_argument,
+    list_declarations,
+    resolve_for_changing,
+    select_service,
+)
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import AUTO, KINDS
-from ..drivers import DRIVERS, fitting, make
-from ..planned import plan as plan_rotations
-from ..rotations import Rotations, Task
-from .report import name_copies, name_kept_secrets, note_of, shown
-from .revoking import after_leak, issuer_address
+from ..drivers import DRIVERS, detect_driver, make
+from ..planned import plan_rotations
+from ..rotations import Rotations, RotationTask
+from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
+from .revoking import parse_issuer_url, revoke_after_leak
 
 if TYPE_CHECKING:
     from .documents import RotationsShown
 
-_UNCHECKED: Final = ("by-hand", "generated")  # drivers whose new values no server has judged
+_UNCHECKED_DRIVERS: Final = ("by-hand", "generated")  # drivers whose new values no server has judged
 _VERBS: Final = ("resume", "undo", "status", "due", "plan", "install_timer")
 
 
-def _option(text: str) -> tuple[str, str]:
+def _parse_driver_option(text: str) -> tuple[str, str]:
     key, found, value = text.partition("=")
     if not key or not found:
         raise ArgumentValueError("expected KEY=VALUE")
     return key, value
 
 
-class Options(RehearsedOptions, ReadingOptions):
+class Options(DryRunOptions, ReadingOptions):
     EXCLUSIVE = (_VERBS, ("overlap", "leaked"))
 
     name: str | None = optional("NAME", "name of the secret, or its variable in factorywager.toml")
@@ -68,19 +75,22 @@ class Options(RehearsedOptions, ReadingOptions):
         "--driver", "NAME", f"how to rotate the secret: {', '.join(DRIVERS)}, or a driver from a plugin"
     )
     given: tuple[tuple[str, str], ...] = repeated(
-        "--with", "KEY=VALUE", "set a driver option (repeatable; repeat a KEY to pass a list)", read=_option
+        "--with",
+        "KEY=VALUE",
+        "set a driver option (repeatable; repeat a KEY to pass a list)",
+        read=_parse_driver_option,
     )
     also: tuple[str, ...] = repeated(
         "--also", "NAME", "also update this secret, which contains the same value (repeatable)"
     )
     overlap: int | None = option(
-        "--overlap", "DURATION", "how long the old value stays valid, for example 12h", read=span
+        "--overlap", "DURATION", "how long the old value stays valid, for example 12h", read=parse_duration_option
     )
     leaked: bool = flag("--leaked", help="the old value has leaked: revoke it immediately and close its open sessions")
     all: bool = flag("--all", help="with --leaked: replace and revoke every secret, as a checklist that you can resume")
     yes: bool = flag("--yes", "-y", help="with --all: rotate the secrets that need no input without asking")
     at: str | None = option(
-        "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=issuer_address
+        "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=parse_issuer_url
     )
     due: bool = flag("--due", help="resume unfinished rotations, then rotate the secrets that are due")
     plan: bool = flag("--plan", help="show the project's rotation schedule and when each secret is due")
@@ -124,32 +134,32 @@ class Options(RehearsedOptions, ReadingOptions):
             if not self.leaked:
                 raise ArgumentValueError("--all requires --leaked", hint="to rotate on a schedule, use --due")
             last = ("resume",) if self.resume else ("force",)
-            self.alone("--all", besides=("leaked", "yes", "dry_run", "profile", "reason", *last))
+            self.reject_other_options("--all", besides=("leaked", "yes", "dry_run", "profile", "reason", *last))
             return
         if self.yes:
             raise ArgumentValueError("--yes requires --leaked --all")
         for verb in _VERBS:
             if getattr(self, verb):
-                self.alone(_label(verb), besides=heeds[verb])
+                self.reject_other_options(_format_flag(verb), besides=heeds[verb])
                 return
         if self.name is None:
-            raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_label, _VERBS))}")
+            raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_format_flag, _VERBS))}")
         if self.at is not None and not self.leaked:
             raise ArgumentValueError("--at requires --leaked")
         if self.no_wait or self.force:
             raise ArgumentValueError("--no-wait requires --resume, and --force requires --resume or --undo")
 
 
-def _label(verb: str) -> str:
+def _format_flag(verb: str) -> str:
     return f"--{verb.replace('_', '-')}"
 
 
 def run(session: Session, options: Options) -> Result[RotationsShown]:
     options.check()
     if options.install_timer is not None:
-        from .timer import install_rotation
+        from .timer import install_rotation_timer
 
-        return install_rotation(session, options, options.install_timer)
+        return install_rotation_timer(session, options, options.install_timer)
     if options.name is not None:
         session = choose_session(session, options.name)
     rotations = Rotations(
@@ -162,17 +172,17 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
             from .incident import IncidentRotation
 
             perform = partial(_perform_leaked, session, rotations)
-            return IncidentRotation(session, options, rotations, partial(_task, session, options), perform).run()
+            return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
         if options.due or options.plan:
-            from .due import due, plan
+            from .due import rotate_due, show_plan
 
             if options.plan:
-                return plan(session)
+                return show_plan(session)
             with _update_copies(session):
-                return due(session, rotations, dry_run=options.dry_run)
+                return rotate_due(session, rotations, dry_run=options.dry_run)
         if options.status or options.resume or options.undo:
             with nullcontext() if options.status else _update_copies(session):
-                return _earlier(session, options, rotations)
+                return _manage_existing(session, options, rotations)
         return _rotate(session, options, rotations)
     finally:
         rotations.close()
@@ -181,50 +191,52 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
 def _update_copies(session: Session) -> AbstractContextManager[None]:
     """In a team project, the values that change in this block also reach their copies."""
     other = None if session.dry_run else find_other_copies(session)
-    return nullcontext() if other is None else other.following()
+    return nullcontext() if other is None else other.mirror_changes()
 
 
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     assert options.name is not None  # see `check`
     if options.also:  # so that the prompt names them too
-        session.allow_protected(to_change(session, name) for name in options.also)
-    task = _task(session, options, options.name, options.driver)
-    name_copies(session, rotations, task)
+        session.allow_protected(resolve_for_changing(session, name) for name in options.also)
+    task = _build_task(session, options, options.name, options.driver)
+    warn_of_copies(session, rotations, task)
     if options.dry_run:
-        accepted = session.run(rotations.rehearse(task))
+        accepted = session.run(rotations.check_writable(task))
         note = f"would rotate {label_secret(session, task.ref)} (store: {session.store})"
-        return shown(session, [], note if accepted else f"{note}; the target already rejects its current value")
-    with _update_copies(session), name_kept_secrets(session, task):
+        return build_rotations_result(
+            session, [], note if accepted else f"{note}; the target already rejects its current value"
+        )
+    with _update_copies(session), warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
-    if task.driver in _UNCHECKED and list_declarations(session, task.ref):
+    if task.driver in _UNCHECKED_DRIVERS and list_declarations(session, task.ref):
         new = session.run(session.operations.require(task.ref))
-        warn_of_rules(session, task.ref, new)
+        warn_if_invalid(session, task.ref, new)
         new.wipe()
     warn_if_unused(session, task.ref)
     if not task.leaked:
-        return shown(session, [journal], note_of(session, journal))
-    session.output.note(note_of(session, journal, remind=False))  # before a question
-    return shown(session, [journal], after_leak(session, task.ref, options.at))
+        return build_rotations_result(session, [journal], describe_rotation(session, journal))
+    session.output.note(describe_rotation(session, journal, remind=False))  # before a question
+    return build_rotations_result(session, [journal], revoke_after_leak(session, task.ref, options.at))
 
 
-def _perform_leaked(session: Session, rotations: Rotations, task: Task) -> None:
+def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) -> None:
     """Rotate one secret of the checklist."""
-    name_copies(session, rotations, task)
-    with _update_copies(session), name_kept_secrets(session, task):
+    warn_of_copies(session, rotations, task)
+    with _update_copies(session), warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
     warn_if_hidden(session, task.ref)
-    session.output.note(note_of(session, journal, remind=False))
+    session.output.note(describe_rotation(session, journal, remind=False))
 
 
-def _task(session: Session, options: Options, name: str, driver: str | None) -> Task:
+def _build_task(session: Session, options: Options, name: str, driver: str | None) -> RotationTask:
     """The task from the options, completed from the project's file.
 
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.
     """
-    ref, given = to_change(session, name), _gathered(options.given)
-    also = tuple(to_change(session, each).name for each in options.also)
-    if driver is None and (said := _declared(session, name, ref)) is not None:
+    ref, given = resolve_for_changing(session, name), _group_options(options.given)
+    also = tuple(resolve_for_changing(session, each).name for each in options.also)
+    if driver is None and (said := _find_declared_task(session, name, ref)) is not None:
         return said._replace(
             options={**said.options, **given},
             also=(*said.also, *also),
@@ -232,20 +244,20 @@ def _task(session: Session, options: Options, name: str, driver: str | None) -> 
             leaked=options.leaked,
         )
     if driver is None:
-        driver, usual = _standard(session, ref)
+        driver, usual = _detect_driver(session, ref)
         given = {**usual, **given}
     if driver is None and options.leaked:  # as `scan` and `status` propose it for any entry
         driver = "by-hand"
     if driver is None:
         raise _explain_missing_driver(session, ref)
     here = os.getcwd()
-    return Task(ref, driver, given, here, also, options.overlap, options.leaked)
+    return RotationTask(ref, driver, given, here, also, options.overlap, options.leaked)
 
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
     """The error for a secret that no driver fits, with the two commands that the user most likely wants."""
     name = label_secret(session, ref)
-    typed = words(session, ref) if name == str(ref) else f"{name}{session.store_option}"
+    typed = format_command_argument(session, ref) if name == str(ref) else f"{name}{session.store_option}"
     return ArgumentValueError(
         f"don't know how to rotate {name}\n"
         f"  to generate a random value:   fw rotate {typed} --driver generated\n"
@@ -254,33 +266,35 @@ def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
     )
 
 
-def _standard(session: Session, ref: Ref) -> tuple[str | None, dict[str, str]]:
+def _detect_driver(session: Session, ref: Ref) -> tuple[str | None, dict[str, str]]:
     """The driver for the value itself, or for the command that stores such an entry, and that driver's options."""
-    driver = fitting(session.run(session.operations.require(ref)))
+    driver = detect_driver(session.run(session.operations.require(ref)))
     if driver is None and ref.name == standard_names.JWT_KEY:
         return "generated", {}
     if driver is None and ref.name in (standard_names.DATABASE[3], standard_names.MIGRATED_DATABASE[3]):
         with suppress(NotFoundError):
-            return "postgresql", {"url": session.run(database.load(session.operations, ref.service)).place()}
+            return "postgresql", {
+                "url": session.run(database.load(session.operations, ref.service)).url_without_password()
+            }
     return driver, {}
 
 
-def _declared(session: Session, name: str, ref: Ref) -> Task | None:
+def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask | None:
     """The task that the manifest has for an entry."""
-    declaration = declared(session, name)
+    declaration = find_named_declaration(session, name)
     project = find_project(session, session.service if declaration else ref.service)
     declaration = declaration or next(iter(list_declarations(session, ref)), None)
     if project is None or declaration is None:
         return None
-    with closing(current.resolver_of(session, project)) as resolver:
+    with closing(current.create_resolver(session, project)) as resolver:
         planned = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(project), [declaration.variable]))
     if not planned:
         raise session.operations.missing(ref)
-    task = planned[0].demanded()
+    task = planned[0].require_task()
     return task and task._replace(ref=ref)
 
 
-def _gathered(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
+def _group_options(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
     """The options by name: a text, or a list of texts."""
     found: dict[str, list[str]] = {}
     for key, value in given:
@@ -288,11 +302,11 @@ def _gathered(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
     return {key: values[0] if len(values) == 1 else values for key, values in found.items()}
 
 
-def _earlier(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+def _manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    own = [select_service(session, each) for each in session.own] if options.undo else session.own
-    services = {*own, session.shared}
-    names = None if options.name is None else {options.name, to_change(session, options.name).name}
+    own = [select_service(session, each) for each in session.services] if options.undo else session.services
+    services = {*own, session.shared_service}
+    names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
     found = [
         journal
         for journal in session.run(rotations.journals())
@@ -300,9 +314,9 @@ def _earlier(session: Session, options: Options, rotations: Rotations) -> Result
     ]
     if options.status:
         note = () if found else "no rotations in progress, and none to undo"
-        return shown(session, found, note, listed=True)
+        return build_rotations_result(session, found, note, listed=True)
     if options.resume:
-        from .due import resumed
+        from .due import resume_rotations
 
         found = [journal for journal in found if journal.unfinished]
         if options.dry_run or not found:
@@ -311,19 +325,19 @@ def _earlier(session: Session, options: Options, rotations: Rotations) -> Result
                 if found
                 else "no rotations to resume"
             )
-            return shown(session, found, note)
-        return resumed(session, rotations, found, waits=not options.no_wait, force=options.force)
+            return build_rotations_result(session, found, note)
+        return resume_rotations(session, rotations, found, waits=not options.no_wait, force=options.force)
     if not found:
         raise NotFoundError("no rotation to undo", service=session.service, name=options.name)
     journal = found[-1]
     name = label_secret(session, journal.items[0].ref)
     if options.dry_run:
-        session.run(rotations.rehearse_undo(journal, force=options.force))
-        return shown(session, [journal], f"would undo the rotation of {name}")
+        session.run(rotations.check_undo(journal, force=options.force))
+        return build_rotations_result(session, [journal], f"would undo the rotation of {name}")
     is_back = session.run(rotations.undo(journal, force=options.force))
     note = (
         f"restored the old value of {name}"
         if is_back
         else f"canceled the rotation of {name} and kept the newer value that was stored after it started"
     )
-    return shown(session, [journal], note, state="undone")
+    return build_rotations_result(session, [journal], note, state="undone")

@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...cli.timers import install, warn_of_passphrase
+from ...cli.timers import install, warn_if_passphrase_needed
 from ...errors import NotFoundError
 from ...project import current
-from ...transports.timers import Timer, digest
+from ...transports.timers import ScheduledCommand, hash_timer_name
 
 if TYPE_CHECKING:
     from ...cli.results import Result
@@ -16,21 +16,21 @@ if TYPE_CHECKING:
     from .documents import RotationsShown
     from .rotate import Options
 
-_ROTATING: Final = ("store", "service", "profile")  # options that the timer's command gets
+_FORWARDED_OPTIONS: Final = ("store", "service", "profile")  # options that the timer's command gets
 
 
-def install_rotation(session: Session, options: Options, kind: str) -> Result[RotationsShown]:
+def install_rotation_timer(session: Session, options: Options, kind: str) -> Result[RotationsShown]:
     """`rotate --install-timer`, for the project of the current directory."""
-    warn_of_passphrase(session)
+    warn_if_passphrase_needed(session)
     try:
         directory = current.project(session).root
     except NotFoundError:
         directory = os.getcwd()
-    timer = Timer(
-        f"factorywager-rotate-{digest(directory)}",
+    timer = ScheduledCommand(
+        f"factorywager-rotate-{hash_timer_name(directory)}",
         f"Rotate the secrets that are due in {directory}",
         directory,
-        ("rotate", "--due", "--quiet", *options.spelled(_ROTATING)),
+        ("rotate", "--due", "--quiet", *options.to_arguments(_FORWARDED_OPTIONS)),
         session.settings.given(),
     )
 

@@ -13,10 +13,10 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from ...detection.tokens import GENERAL, known_in
+from ...detection.tokens import GENERAL, identify_token_in_buffer
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
-from ...matching.accesses import accesses
+from ...matching.accesses import find_logins
 from ...model import Secret
 from ...model.suggestions import suggest_name
 from ...stores.plugins import Plugins
@@ -66,21 +66,21 @@ ENGINES: Final = MappingProxyType(
 _PLUGINS: Final = Plugins("factorywager.drivers", "driver")
 
 
-def fitting(value: Secret) -> str | None:
+def detect_driver(value: Secret) -> str | None:
     """The driver for a value that shows by itself what accepts it: a database's login, or a token of a known issuer."""
     with suppress(CorruptError):  # it is not text
-        for access in accesses(Secret(value.bytes).reveal()):
+        for access in find_logins(Secret(value.bytes).reveal()):
             for name, engines in ENGINES.items():
                 if access.is_certain and re.search(engines, access.engine):
                     return name
     with value.bytes as view:
-        token = known_in(view)
+        token = identify_token_in_buffer(view)
     return None if token is None or token in GENERAL else "by-hand"
 
 
 def names() -> tuple[str, ...]:
     """All drivers, those of this package first."""
-    return (*DRIVERS, *(name for name, _ in _PLUGINS.declared() if name not in DRIVERS))
+    return (*DRIVERS, *(name for name, _ in _PLUGINS.list_declared() if name not in DRIVERS))
 
 
 def make(name: str, means: Means) -> Flow[Driver]:
@@ -90,7 +90,7 @@ def make(name: str, means: Means) -> Flow[Driver]:
         ArgumentValueError: there is no such driver, or an option is wrong.
         UnavailableError: an installed package declares it, and it cannot be used.
     """
-    module = import_module(f".{name.replace('-', '_')}", __name__) if name in DRIVERS else _installed(name)
+    module = import_module(f".{name.replace('-', '_')}", __name__) if name in DRIVERS else _load_plugin(name)
     for option in means.options:
         if option not in module.OPTIONS:
             known = ", ".join(module.OPTIONS)
@@ -107,7 +107,7 @@ def _suggest_name(word: str, known: Iterable[str]) -> str:
     return "" if near is None else f"; did you mean `{near}`?"
 
 
-def _installed(name: str) -> Any:
+def _load_plugin(name: str) -> Any:
     found = _PLUGINS.load(name)
     if found is None:
         raise ArgumentValueError(
@@ -116,5 +116,5 @@ def _installed(name: str) -> Any:
     module, advice = found
     lacking = [member for member in ("OPTIONS", "make") if not hasattr(module, member)]
     if lacking:
-        raise _PLUGINS.unusable(name, f"lacks {', '.join(lacking)}", advice)
+        raise _PLUGINS.make_error(name, f"lacks {', '.join(lacking)}", advice)
     return module

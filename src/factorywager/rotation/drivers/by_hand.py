@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...detection.tokens import known_in
+from ...detection.tokens import identify_token_in_buffer
 from ...errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...model.ref import typed
+from ...model.ref import format_ref_arguments
 from ..driver import Facts, Means
-from ..within import MEMBER, Within
+from ..within import MEMBER_OPTION, EmbeddedSecretDriver
 
 OPTIONS: Final = {
     "page": "web page where tokens are created and revoked",
-    **MEMBER,
+    **MEMBER_OPTION,
     "check": "URL that returns 200 for a valid token (sent as `Authorization: Bearer`) and 401 otherwise",
 }
 
 
-def make(means: Means) -> Flow[Within]:
+def make(means: Means) -> Flow[EmbeddedSecretDriver]:
     """The driver."""
     yield from ()
-    return Within(ByHand(means), means.options.get("member"))
+    return EmbeddedSecretDriver(ManualDriver(means), means.options.get("member"))
 
 
-class ByHand:
+class ManualDriver:
     """Prompts for the new value, and verifies it if the ``check`` option gives a URL."""
 
     def __init__(self, means: Means) -> None:
@@ -48,12 +48,12 @@ class ByHand:
         yield from ()
 
     def verify(self, value: Secret) -> Flow[bool]:
-        from ...stores.rest import page
-        from ...transports.http import Client
+        from ...stores.rest import fetch_page
+        from ...transports.http import HttpClient
 
         headers = {"Authorization": f"Bearer {Secret(value.bytes).reveal()}"}
         deadline = Deadline(self._means.operations.timeout)
-        reply = yield from page(Client(), str(self._check), deadline, headers)
+        reply = yield from fetch_page(HttpClient(), str(self._check), deadline, headers)
         if 200 <= reply.status < 300:
             return True
         if reply.status == 401:
@@ -70,10 +70,11 @@ class ByHand:
         if self._check is None or not (yield from self.verify(value)):
             return
         with value.bytes as view:
-            token = known_in(view)
+            token = identify_token_in_buffer(view)
         page = self._means.options.get("page")
         how = token.revoke if token else f"Revoke it at {page}." if page else "Revoke it with its issuer."
         raise InteractionRequiredError(
             f"the value that is no longer needed is still valid. {how}",
-            hint=f"after revoking it, run `fw rotate --resume {typed(self._means.ref)}` to verify that it is rejected",
+            hint=f"after revoking it, run `fw rotate --resume {format_ref_arguments(self._means.ref)}` to verify "
+            "that it is rejected",
         )

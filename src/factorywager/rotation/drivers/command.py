@@ -27,7 +27,7 @@ from typing import Any, Final, TypeVar
 from ...errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...transports.programs import Programs
+from ...transports.programs import ProjectCommandRunner
 from ..driver import Facts, Means
 from .generated import OPTIONS as RECIPE
 from .generated import Generated
@@ -65,7 +65,7 @@ class CommandDriver(Generated):
     def __init__(self, means: Means, argv: list[str]) -> None:
         super().__init__({name: value for name, value in means.options.items() if name in RECIPE})
         # the user has typed the command, or allowed the project's file
-        self._programs = Programs(means.directory, means.environment, lambda: True)
+        self._programs = ProjectCommandRunner(means.directory, means.environment, lambda: True)
         self._means = means
         self._argv = argv
         self._verbs: frozenset[str] = frozenset()
@@ -73,18 +73,19 @@ class CommandDriver(Generated):
     def describe(self) -> Flow[None]:
         status, printed = yield from self._run("describe", {})
         if status:
-            raise self._unknown("describe", status)
+            raise self._unknown_state_error("describe", status)
         try:
             said = json.loads(printed)
             facts = {name: kind(said[name]) for name, kind in _FACTS.items() if name in said}
             self._verbs = frozenset(said["verbs"])
         except (ValueError, TypeError, KeyError):
             raise CorruptError(
-                f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PAGE
+                f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PROTOCOL_HINT
             ) from None
         if not self._verbs <= _VERBS or "install" not in self._verbs:
             raise CorruptError(
-                f"`{self._argv[0]} describe` lists an unknown verb, or omits the required verb `install`", hint=_PAGE
+                f"`{self._argv[0]} describe` lists an unknown verb, or omits the required verb `install`",
+                hint=_PROTOCOL_HINT,
             )
         self.facts = Facts(answers="verify" in self._verbs, **facts)
 
@@ -98,28 +99,28 @@ class CommandDriver(Generated):
             return (yield from super().mint(old, identity))
         status, printed = yield from self._run("mint", {"rotation": identity, "old": old})
         if status or not printed:
-            raise self._unknown("mint", status)
+            raise self._unknown_state_error("mint", status)
         return Secret(printed)
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
-        if not (yield from self._said("install", {"new": new, "old": old})):
+        if not (yield from self._run_predicate("install", {"new": new, "old": old})):
             raise ConflictError("the target rejected the new value; nothing was changed")
 
     def verify(self, value: Secret) -> Flow[bool]:
-        return (yield from self._said("verify", {"value": value}))
+        return (yield from self._run_predicate("verify", {"value": value}))
 
     def drain(self, old: Secret) -> Flow[bool]:
-        return "drain" not in self._verbs or (yield from self._said("drain", {"old": old}))
+        return "drain" not in self._verbs or (yield from self._run_predicate("drain", {"old": old}))
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         given = {"value": value, "valid": valid, "sessions": sessions}
-        if "revoke" in self._verbs and not (yield from self._said("revoke", given)):
-            raise self._unknown("revoke", 1)
+        if "revoke" in self._verbs and not (yield from self._run_predicate("revoke", given)):
+            raise self._unknown_state_error("revoke", 1)
 
-    def _said(self, verb: str, given: Mapping[str, Any]) -> Flow[bool]:
+    def _run_predicate(self, verb: str, given: Mapping[str, Any]) -> Flow[bool]:
         status, _ = yield from self._run(verb, given)
         if status not in (0, 1):
-            raise self._unknown(verb, status)
+            raise self._unknown_state_error(verb, status)
         return status == 0
 
     def _run(self, verb: str, given: Mapping[str, Any]) -> Flow[tuple[int, bytes]]:
@@ -128,15 +129,13 @@ class CommandDriver(Generated):
             key: Secret(value.bytes).reveal() if isinstance(value, Secret) else value for key, value in given.items()
         }
         deadline = Deadline(self._means.operations.timeout)
-        finished = yield from self._programs.finished(
-            [*self._argv, verb], deadline, given=json.dumps(document).encode()
-        )
+        finished = yield from self._programs.run([*self._argv, verb], deadline, given=json.dumps(document).encode())
         return finished.status, finished.output.removesuffix(b"\n").removesuffix(b"\r")
 
-    def _unknown(self, verb: str, status: int) -> PlatformError:
+    def _unknown_state_error(self, verb: str, status: int) -> PlatformError:
         return PlatformError(
             f"`{self._argv[0]} {verb}` exited with status {status}; the state of the target is unknown"
         )
 
 
-_PAGE: Final = "see the protocol in docs/guides/rotate.md"
+_PROTOCOL_HINT: Final = "see the protocol in docs/guides/rotate.md"

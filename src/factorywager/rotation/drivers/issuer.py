@@ -13,11 +13,11 @@ from ...model import Secret
 from ..driver import Facts
 from .generated import Generated
 
-_PATIENCE: Final = 120.0  # seconds for a server that answers first, and replaces the value then
-_AGAIN: Final = 0.5  # seconds
+_TIMEOUT: Final = 120.0  # seconds for a server that answers first, and replaces the value then
+_POLL_INTERVAL: Final = 0.5  # seconds
 
 
-class Issuer(Generated):
+class IssuerDriver(Generated):
     """Asks the server to rotate a credential. The entry holds the password, or a URL or document with it."""
 
     facts = Facts(mints=True, at_once=True)
@@ -31,11 +31,11 @@ class Issuer(Generated):
         text = old.reveal()
         if (yield from self.valid(text)) == text:
             yield from self.replace(identity)
-            patience = Deadline(_PATIENCE)
+            patience = Deadline(_TIMEOUT)
             while (yield from self.valid(text)) == text:
                 if patience.passed:
                     raise DeadlineError("timed out waiting for the server to rotate the value")
-                yield Pause(_AGAIN)
+                yield Pause(_POLL_INTERVAL)
         return Secret((yield from self.valid(text)))
 
     def verify(self, value: Secret) -> Flow[bool]:

@@ -16,10 +16,10 @@ from typing import Any, Final
 from ...errors import ArgumentValueError, CorruptError, PlatformError
 from ...flow import Deadline, Flow, Work
 from ...model import Secret
-from ...project.manifest.policy import seconds
-from ...transports.files.exchange import read_if_there
+from ...project.manifest.policy import parse_seconds
+from ...transports.files.exchange import read_if_exists
 from ...transports.files.reading import FileKind
-from ...transports.files.writing import write_over
+from ...transports.files.writing import write_atomically
 from ..driver import Facts, Means
 from ..key_pairs import new_signing_key, public_jwk
 
@@ -31,10 +31,10 @@ OPTIONS: Final = {
 }
 
 _KIND: Final = FileKind("a JWKS file", 1 << 20)
-_CACHED: Final = 30.0  # seconds for which a server may still give an earlier file
+_CACHE_SECONDS: Final = 30.0  # seconds for which a server may still give an earlier file
 
 
-def make(means: Means) -> Flow[KeySet]:
+def make(means: Means) -> Flow[JwksDriver]:
     """The driver.
 
     Raises:
@@ -45,10 +45,10 @@ def make(means: Means) -> Flow[KeySet]:
         raise ArgumentValueError(
             "the `jwks` driver needs the path of the JWKS file", hint="specify the file (options=file=PATH)"
         )
-    return KeySet(means)
+    return JwksDriver(means)
 
 
-class KeySet:
+class JwksDriver:
     """Rotates a signing key and updates the JWKS file that publishes its public key."""
 
     def __init__(self, means: Means) -> None:
@@ -58,58 +58,58 @@ class KeySet:
         self._timeout = means.operations.timeout
         self.facts = Facts(
             overlap=True,
-            patience=_CACHED if self._url else 0.0,
-            settling=seconds(options.get("announce", "15m")),
-            lasts=seconds(options.get("tokens", "24h")),
+            patience=_CACHE_SECONDS if self._url else 0.0,
+            settling=parse_seconds(options.get("announce", "15m")),
+            lasts=parse_seconds(options.get("tokens", "24h")),
         )
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
-        return self._work(partial(_another, old))
+        return self._run_blocking(partial(_generate_key, old))
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
-        return self._work(partial(self._change, new, old, True))
+        return self._run_blocking(partial(self._change, new, old, True))
 
     def verify(self, value: Secret) -> Flow[bool]:
-        raw = (yield from self._fetched()) if self._url else (yield from self._work(self._read))
-        return _identity(value) in {key.get("kid") for key in _keys(raw)["keys"]}
+        raw = (yield from self._fetch()) if self._url else (yield from self._run_blocking(self._read))
+        return _key_id(value) in {key.get("kid") for key in _parse_jwks(raw)["keys"]}
 
     def drain(self, old: Secret) -> Flow[bool]:
         yield from ()
         return True
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        return self._work(partial(self._change, value, valid, False))
+        return self._run_blocking(partial(self._change, value, valid, False))
 
     # --- within -------------------------------------------------------------------------------------
 
     def _change(self, value: Secret, other: Secret | None, is_wanted: bool) -> None:
         """Put a public key into the set, or take it out; the other one stays, and so does what else is there."""
-        document = _keys(self._read())
+        document = _parse_jwks(self._read())
         there = {key.get("kid"): key for key in document["keys"]}
         pair = [value] if other is None else [value, other]
-        like: Mapping[str, object] = next((there[each] for each in map(_identity, pair) if each in there), {})
-        named = {key["kid"]: there.get(key["kid"], key) for key in (_public(each, like) for each in pair)}
+        like: Mapping[str, object] = next((there[each] for each in map(_key_id, pair) if each in there), {})
+        named = {key["kid"]: there.get(key["kid"], key) for key in (_to_public_jwk(each, like) for each in pair)}
         ours = list(named.values())[0 if is_wanted else 1 :]
         document["keys"] = [*ours, *(key for key in document["keys"] if key.get("kid") not in named)]
-        write_over(self._path, json.dumps(document, indent=2).encode() + b"\n", 0o644)
+        write_atomically(self._path, json.dumps(document, indent=2).encode() + b"\n", 0o644)
 
     def _read(self) -> bytes:
-        return read_if_there(self._path, _KIND) or b'{"keys": []}'
+        return read_if_exists(self._path, _KIND) or b'{"keys": []}'
 
-    def _fetched(self) -> Flow[bytes]:
-        from ...stores.rest import page
-        from ...transports.http import Client
+    def _fetch(self) -> Flow[bytes]:
+        from ...stores.rest import fetch_page
+        from ...transports.http import HttpClient
 
-        reply = yield from page(Client(), str(self._url), Deadline(self._timeout))
+        reply = yield from fetch_page(HttpClient(), str(self._url), Deadline(self._timeout))
         if reply.status != 200:
             raise PlatformError(f"cannot read the published keys: {self._url} returned HTTP {reply.status}")
         return bytes(reply.body)
 
-    def _work(self, function: Callable[[], Any]) -> Flow[Any]:
+    def _run_blocking(self, function: Callable[[], Any]) -> Flow[Any]:
         return (yield Work(function, Deadline(self._timeout)))
 
 
-def _keys(raw: bytes) -> dict[str, Any]:
+def _parse_jwks(raw: bytes) -> dict[str, Any]:
     try:
         document = json.loads(raw)
         if all(isinstance(key, dict) for key in document["keys"]):
@@ -119,15 +119,15 @@ def _keys(raw: bytes) -> dict[str, Any]:
     raise CorruptError("invalid JWKS: expected a JSON object with a list of `keys`")
 
 
-def _another(old: Secret) -> Secret:
+def _generate_key(old: Secret) -> Secret:
     with old.bytes as view:
         return Secret(new_signing_key(bytes(view)))
 
 
-def _public(value: Secret, like: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def _to_public_jwk(value: Secret, like: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
     with value.bytes as view:
         return public_jwk(bytes(view), like)
 
 
-def _identity(value: Secret) -> str:
-    return _public(value)["kid"]
+def _key_id(value: Secret) -> str:
+    return _to_public_jwk(value)["kid"]

@@ -17,31 +17,31 @@ from ...flow import Flow
 from ...model import Secret
 from ...transports.database_tls.policy import TlsMode
 from ..driver import Facts
-from ..wire.mariadb import name
+from ..wire.mariadb import quote_string
 from ..wire.mariadb_plugins import NATIVE, PLUGINS
-from ..wire.mariadb_session import MariaDB
+from ..wire.mariadb_session import MariaDbSession
 from . import ENGINES, server
-from .server import ServerDriver, unclear
+from .server import ServerDriver, mark_outcome_unknown
 
 # A proxy greets with a version of its own.
 _IS_MARIADB: Final = "select lower(version()) like '%mariadb%'"
 _HOSTS: Final = "select host from mysql.user where user = {}"
-_WAY: Final = re.compile(r" (?:VIA|OR) (\w+)(?: USING '([^']*)')?")
+_AUTH_METHOD: Final = re.compile(r" (?:VIA|OR) (\w+)(?: USING '([^']*)')?")
 _NATIVE: Final = re.compile(r" IDENTIFIED BY PASSWORD '(\*[0-9A-F]{40})'")
 # MySQL's manual, "The Grant Tables": what an account has besides its first password is in user_attributes.
-_OF_MYSQL: Final = """
+_MYSQL_AUTH_QUERY: Final = """
 select plugin, hex(authentication_string), hex(json_unquote(json_extract(user_attributes, '$.additional_password'))),
 json_extract(user_attributes, '$.multi_factor_authentication') from mysql.user where user = {} and host = {}"""
 _SESSIONS: Final = "select id from information_schema.processlist where user = {}"
 
 
-def accounts_of(session: MariaDB, user: str, *passwords: str | None) -> list[MariaDbAccount]:
+def find_accounts(session: MariaDbSession, user: str, *passwords: str | None) -> list[MariaDbAccount]:
     """The accounts of a user, who has one for each host to log in from: those that accept one of these passwords.
 
     Raises:
         ConflictError: there is none, or it is not known which one is meant, or it logs in by something else too.
     """
-    hosts = session.query(_HOSTS.format(name(user)))
+    hosts = session.query(_HOSTS.format(quote_string(user)))
     kind = MariaDbAccount if session.query(_IS_MARIADB) == [["1"]] else MySqlAccount
     accounts = []
     for (host,) in hosts:
@@ -66,17 +66,17 @@ class MariaDbAccount:
     Attributes:
         label: its name in SQL.
         kept: its passwords, as the server keeps them.
-        needs_cleartext: see `Plugin`.
+        needs_cleartext: see `AuthPlugin`.
         holds_two: whether it can have two at a time.  MariaDB 11.8 loses a connection with TLS if it asks a second time
             for the login ``parsec``, with any client.
     """
 
-    def __init__(self, session: MariaDB, user: str, host: str) -> None:
-        self.label = f"{name(user)}@{name(host)}"
+    def __init__(self, session: MariaDbSession, user: str, host: str) -> None:
+        self.label = f"{quote_string(user)}@{quote_string(host)}"
         self._session = session
         self._user = user
         self._host = host
-        ways = self._ways()
+        ways = self._read_auth_methods()
         plugin = ways[0][0] if ways else NATIVE
         if plugin not in PLUGINS or any(way != plugin for way, _ in ways):
             raise ConflictError(
@@ -109,16 +109,16 @@ class MariaDbAccount:
         """
         # Some clients answer only the first question: programs that run have the old password.
         both = [old, new] if old is not None and self.holds_two else [new]
-        ways = " or ".join(f"{self._name} using {name(kept)}" for kept in both)
+        ways = " or ".join(f"{self._name} using {quote_string(kept)}" for kept in both)
         self._session.query(f"alter user {self.label} identified via {ways}")
 
     def end_sessions(self) -> None:
-        self._session.query(f"kill user {name(self._user)}")
+        self._session.query(f"kill user {quote_string(self._user)}")
 
-    def _ways(self) -> list[tuple[str, str]]:
+    def _read_auth_methods(self) -> list[tuple[str, str]]:
         """Each plug-in that it logs in by, with the password as that keeps it."""
         ((said,),) = self._session.query(f"show create user {self.label}")
-        return _WAY.findall(str(said)) or [(NATIVE, kept) for kept in _NATIVE.findall(str(said))]
+        return _AUTH_METHOD.findall(str(said)) or [(NATIVE, kept) for kept in _NATIVE.findall(str(said))]
 
 
 class MySqlAccount(MariaDbAccount):
@@ -135,15 +135,17 @@ class MySqlAccount(MariaDbAccount):
             self._set(new, " retain current password")
 
     def end_sessions(self) -> None:
-        for (number,) in self._session.query(_SESSIONS.format(name(self._user))):
+        for (number,) in self._session.query(_SESSIONS.format(quote_string(self._user))):
             with suppress(PlatformError):  # it has ended
                 self._session.query(f"kill {number}")
 
     def _set(self, kept: str, more: str = "") -> None:
         self._session.query(f"alter user {self.label} identified with {self._name} as 0x{kept.encode().hex()}{more}")
 
-    def _ways(self) -> list[tuple[str, str]]:
-        ((plugin, first, second, factors),) = self._session.query(_OF_MYSQL.format(name(self._user), name(self._host)))
+    def _read_auth_methods(self) -> list[tuple[str, str]]:
+        ((plugin, first, second, factors),) = self._session.query(
+            _MYSQL_AUTH_QUERY.format(quote_string(self._user), quote_string(self._host))
+        )
         kept = [bytes.fromhex(each).decode() for each in (first, second) if each]
         return [(str(plugin), each) for each in kept or [""]] + ([("", "")] if factors else [])
 
@@ -151,26 +153,26 @@ class MySqlAccount(MariaDbAccount):
 OPTIONS: Final = server.OPTIONS
 
 
-class MariaUser(ServerDriver):
+class MariaDbDriver(ServerDriver):
     """Rotates the password of a MariaDB or MySQL user."""
 
     schemes = ("mariadb", "mysql")
     protocol = "mysql"
     engines = ENGINES["mariadb"]
     port = 3306
-    facts = Facts(overlap=True, patience=server.PATIENCE)
+    facts = Facts(overlap=True, patience=server.PROPAGATION_TIMEOUT)
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        return self.work(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
+        return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
-    def connect(self, url: SplitResult, login: Login) -> MariaDB:
-        return MariaDB(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
+    def connect(self, url: SplitResult, login: Login) -> MariaDbSession:
+        return MariaDbSession(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 
     def put(self, new: str, old: str | None) -> None:
         password, former = self.login(new).password, None if old is None else self.login(old).password
-        with self.manager(new, old) as session:
+        with self.open_admin_session(new, old) as session:
             changes = []
             for account in self._accounts(session, new, former):
                 kept = account.find(password)
@@ -182,16 +184,16 @@ class MariaUser(ServerDriver):
                 changes.append((account, kept or account.make(password), before))
             first, *others = changes
             first[0].accept(*first[1:])
-            with unclear():
+            with mark_outcome_unknown():
                 for account, after, before in others:
                     account.accept(after, before)
 
-    def follows(self, session: MariaDB) -> bool:
+    def is_replica(self, session: MariaDbSession) -> bool:
         return session.query("select @@global.read_only") != [["0"]]
 
     def examine(self, old: str) -> None:
-        with self.manager(old) as session:
-            if self.follows(session):
+        with self.open_admin_session(old) as session:
+            if self.is_replica(session):
                 raise ConflictError(
                     "the server is read-only; it may be a replica",
                     hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
@@ -207,15 +209,15 @@ class MariaUser(ServerDriver):
 
     def _verify_servers(self, value: str) -> None:
         """Fail before the change if no login could follow it.  Until then, the server's cache hides the problem."""
-        for url in self.places(value):
+        for url in self.server_urls(value):
             host, port, policy = url.hostname or "", url.port or self.port, self.tls_policy(url)
             policy = policy.require_verification(f"{host}:{port}", encrypted=policy.mode != TlsMode.DISABLE)
             with suppress(AuthenticationError, UnavailableError):
-                MariaDB(host, port, self.login(value), policy, self.deadline).close()
+                MariaDbSession(host, port, self.login(value), policy, self.deadline).close()
 
     def _revoke(self, value: str, valid: str, sessions: bool) -> None:
         password, ended = self.login(valid).password, self.login(value).password
-        with self.manager(valid) as session:
+        with self.open_admin_session(valid) as session:
             accounts = self._accounts(session, valid, ended)
             for account in accounts:
                 kept, gone = account.find(password), account.find(ended)
@@ -225,12 +227,12 @@ class MariaUser(ServerDriver):
             if sessions:  # of every password, since the server does not know with which one a session began
                 accounts[0].end_sessions()
 
-    def _accounts(self, session: MariaDB, value: str, other: str | None = None) -> list[MariaDbAccount]:
+    def _accounts(self, session: MariaDbSession, value: str, other: str | None = None) -> list[MariaDbAccount]:
         """The accounts that accept the login of a value, or another password of the same user."""
         user, password = self.login(value)
-        accounts = accounts_of(session, user or "", password, other)
+        accounts = find_accounts(session, user or "", password, other)
         self.facts = self.facts._replace(overlap=all(account.holds_two for account in accounts))
         return accounts
 
 
-make = MariaUser.made
+make = MariaDbDriver.create

@@ -17,18 +17,18 @@ from ...detection.login import Login
 from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...stores.openbao.answers import OpenBaoAnswer
+from ...stores.openbao.answers import OpenBaoResponse
 from ...stores.openbao.place import SCHEME
 from ...stores.openbao.session import OpenBaoSession
 from ...stores.openbao.translate import translate
 from ..driver import Facts, Means
-from ..within import MEMBER, Within, with_access
-from . import fitting
+from ..within import MEMBER_OPTION, EmbeddedSecretDriver, replace_credentials
+from . import detect_driver
 from .generated import Generated
-from .issuer import Issuer
-from .mariadb import MariaUser
-from .postgresql import Postgres
-from .redis import RedisUser
+from .issuer import IssuerDriver
+from .mariadb import MariaDbDriver
+from .postgresql import PostgresDriver
+from .redis import RedisDriver
 from .server import ServerDriver
 
 OPTIONS: Final = {
@@ -39,16 +39,16 @@ OPTIONS: Final = {
     "admin": "secret with a token that is allowed to create and revoke the value (default: the token being rotated; "
     "for a static role, the token from `bao login` or BAO_TOKEN)",
     "url": "server, or all servers of a cluster: openbao://HOST[:PORT],… (default: BAO_ADDR)",
-    **MEMBER,
+    **MEMBER_OPTION,
 }
 
 
 _INVALID: Final = 400
-_USES: Final = 10  # of a token, for the questions whether it is valid
-_SERVERS: Final = {"postgresql": Postgres, "mariadb": MariaUser, "redis": RedisUser}
+_MIN_USES: Final = 10  # of a token, for the questions whether it is valid
+_SERVERS: Final = {"postgresql": PostgresDriver, "mariadb": MariaDbDriver, "redis": RedisDriver}
 
 
-def make(means: Means) -> Flow[Within | StaticRole]:
+def make(means: Means) -> Flow[EmbeddedSecretDriver | StaticRoleDriver]:
     """The driver.
 
     Raises:
@@ -65,10 +65,10 @@ def make(means: Means) -> Flow[Within | StaticRole]:
             raise ArgumentValueError(
                 "`role` (an AppRole) and `static` (a static database role) cannot be used together"
             )
-        return StaticRole(_Server(means, url, admin or ""), means)
-    server = _Server(means, url, admin)
+        return StaticRoleDriver(_OpenBaoClient(means, url, admin or ""), means)
+    server = _OpenBaoClient(means, url, admin)
     if "role" not in options:
-        return Within(TokenDriver(server), options.get("member"))
+        return EmbeddedSecretDriver(TokenDriver(server), options.get("member"))
     if admin is None:
         raise ArgumentValueError(
             "rotating a secret ID requires a token that is allowed to manage the role's secret IDs",
@@ -77,10 +77,10 @@ def make(means: Means) -> Flow[Within | StaticRole]:
     path = f"auth/{quote(options.get('auth', 'approle').strip('/'))}/role/{quote(options['role'], safe='')}"
     if (yield from server.ask("GET", path)).absent:  # the paths below it answer 500 then, as if it were for now
         raise ArgumentValueError(f"AppRole {options['role']} not found on the server")
-    return Within(SecretId(server, options["role"], path), options.get("member"))
+    return EmbeddedSecretDriver(SecretIdDriver(server, options["role"], path), options.get("member"))
 
 
-class _Server:
+class _OpenBaoClient:
     """Sends requests to the cluster, with the admin token or the token being rotated.
 
     Args:
@@ -99,20 +99,20 @@ class _Server:
 
     def ask(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, own: Secret | None = None
-    ) -> Flow[OpenBaoAnswer]:
+    ) -> Flow[OpenBaoResponse]:
         """The cluster's answer to the admin, or else to the value itself."""
         token = self._admin if own is None else Secret(own.bytes).reveal()
         data = None if body is None else json.dumps(body).encode()
         return self._session.ask(method, path, self._means.operations.terms(), data, token=token)
 
-    def order(self, path: str, body: Mapping[str, Any], own: Secret | None = None) -> Flow[OpenBaoAnswer]:
+    def order(self, path: str, body: Mapping[str, Any], own: Secret | None = None) -> Flow[OpenBaoResponse]:
         """Have something done.
 
         Raises:
             StoreError: it was refused.
         """
         answer = yield from self.ask("POST", path, body, None if self._admin else own)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
         return answer
 
@@ -122,7 +122,7 @@ class TokenDriver(Generated):
 
     facts = Facts(overlap=True, mints=True)
 
-    def __init__(self, server: _Server) -> None:
+    def __init__(self, server: _OpenBaoClient) -> None:
         super().__init__({})
         self._server = server
 
@@ -130,7 +130,7 @@ class TokenDriver(Generated):
         """A token like the old one; if the answer with it is lost, it expires."""
         answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=old)
         said = answer.data
-        if not answer.done:
+        if not answer.ok:
             raise ConflictError("the server rejects the stored token, so its policies cannot be copied to a new one")
         if not str(said.get("path")).startswith("auth/token/create") or said.get("type") != "service":
             raise ConflictError(
@@ -145,7 +145,7 @@ class TokenDriver(Generated):
                 hint="specify a secret with another token that is allowed to create tokens (options=admin=NAME)",
             )
         uses = said.get("num_uses") or 0
-        if 0 < uses < _USES:
+        if 0 < uses < _MIN_USES:
             raise ConflictError(f"the token has only {uses} uses left, which is not enough for a rotation")
         policies = said.get("policies") or []
         wanted = {
@@ -162,9 +162,9 @@ class TokenDriver(Generated):
             wanted["num_uses"] = uses
         # not below the old one, or it would end with it; and a role has limits of its own
         path = f"auth/token/create/{quote(role, safe='')}" if role else "auth/token/create-orphan"
-        return Secret((yield from self._made(path, wanted, old)))
+        return Secret((yield from self._create_token(path, wanted, old)))
 
-    def _made(self, path: str, wanted: Mapping[str, Any], old: Secret) -> Flow[str]:
+    def _create_token(self, path: str, wanted: Mapping[str, Any], old: Secret) -> Flow[str]:
         try:
             answer = yield from self._server.order(path, wanted, old)
         except PlatformError as error:
@@ -180,22 +180,22 @@ class TokenDriver(Generated):
         answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=value)
         if answer.status not in (200, 403):
             raise translate(answer)
-        return answer.done
+        return answer.ok
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         """Revoke a token, and those that were made with it, which the server does not keep."""
         if (yield from self.verify(value)):
             answer = yield from self._server.ask("POST", "auth/token/revoke-self", {}, value)
-            if not answer.done:
+            if not answer.ok:
                 raise translate(answer)
 
 
-class SecretId(Generated):
+class SecretIdDriver(Generated):
     """Rotates the secret ID of an AppRole."""
 
     facts = Facts(overlap=True)
 
-    def __init__(self, server: _Server, role: str, path: str) -> None:
+    def __init__(self, server: _OpenBaoClient, role: str, path: str) -> None:
         super().__init__({})
         self._server = server
         self._role = role
@@ -207,29 +207,31 @@ class SecretId(Generated):
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         """With the limits and the metadata of the old one."""
-        if not (yield from self._found(new)):
-            said = {} if old is None else (yield from self._found(old))
+        if not (yield from self._look_up(new)):
+            said = {} if old is None else (yield from self._look_up(old))
             limits = {name: said[name] for name in ("cidr_list", "token_bound_cidrs") if said.get(name)}
             limits |= {name: said[f"secret_id_{name}"] for name in ("ttl", "num_uses") if said.get(f"secret_id_{name}")}
             metadata = {"metadata": json.dumps(said["metadata"])} if said.get("metadata") else {}
-            yield from self._server.order(f"{self._path}/custom-secret-id", {**_id(new), **limits, **metadata})
+            yield from self._server.order(
+                f"{self._path}/custom-secret-id", {**_secret_id_body(new), **limits, **metadata}
+            )
 
     def verify(self, value: Secret) -> Flow[bool]:
-        return bool((yield from self._found(value)))
+        return bool((yield from self._look_up(value)))
 
-    def _found(self, value: Secret) -> Flow[Mapping[str, Any]]:
+    def _look_up(self, value: Secret) -> Flow[Mapping[str, Any]]:
         """The server's data about a secret id; empty if it does not know it."""
-        return (yield from self._server.order(f"{self._path}/secret-id/lookup", _id(value))).data
+        return (yield from self._server.order(f"{self._path}/secret-id/lookup", _secret_id_body(value))).data
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        yield from self._server.order(f"{self._path}/secret-id/destroy", _id(value))
+        yield from self._server.order(f"{self._path}/secret-id/destroy", _secret_id_body(value))
         if sessions:  # of every secret id, since the server does not tell which one a token came from
             yield from self._end_tokens()
 
     def _end_tokens(self) -> Flow[None]:
         """Revoke the tokens from logins as this role."""
         listed = yield from self._server.ask("GET", "auth/token/accessors?list=true")
-        if not listed.done:
+        if not listed.ok:
             raise translate(listed)
         for accessor in listed.data.get("keys", ()):
             found = yield from self._server.ask("POST", "auth/token/lookup-accessor", {"accessor": accessor})
@@ -237,10 +239,10 @@ class SecretId(Generated):
                 yield from self._server.order("auth/token/revoke-accessor", {"accessor": accessor})
 
 
-class StaticRole(Issuer):
+class StaticRoleDriver(IssuerDriver):
     """Has the server rotate the password of a static database role."""
 
-    def __init__(self, server: _Server, means: Means) -> None:
+    def __init__(self, server: _OpenBaoClient, means: Means) -> None:
         super().__init__({})
         self._server = server
         self._means = means
@@ -249,11 +251,11 @@ class StaticRole(Issuer):
 
     def valid(self, text: str) -> Flow[str]:
         answer = yield from self._server.ask("GET", f"{self._engine}/static-creds/{quote(self._role, safe='')}")
-        if answer.absent or answer.says("unknown role"):
+        if answer.absent or answer.has_error("unknown role"):
             raise ArgumentValueError(f"static role {self._role} not found on the server")
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
-        return with_access(
+        return replace_credentials(
             text, Login(answer.data["username"], answer.data["password"]), self._means.options.get("member")
         )
 
@@ -268,15 +270,15 @@ class StaticRole(Issuer):
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         """End the sessions: the old password has ended already.  Only PostgreSQL lets a user end its own."""
         database = (yield from self._database(valid)) if sessions else None
-        if isinstance(database, Postgres):
+        if isinstance(database, PostgresDriver):
             yield from database.revoke(value, valid, sessions=True)
 
     def _database(self, value: Secret) -> Flow[ServerDriver | None]:
-        name = fitting(value)
+        name = detect_driver(value)
         kind = None if name is None else _SERVERS.get(name)
-        member = {name: text for name, text in self._means.options.items() if name in MEMBER}
-        return None if kind is None else (yield from kind.made(self._means._replace(options=member)))
+        member = {name: text for name, text in self._means.options.items() if name in MEMBER_OPTION}
+        return None if kind is None else (yield from kind.create(self._means._replace(options=member)))
 
 
-def _id(value: Secret) -> Mapping[str, str]:
+def _secret_id_body(value: Secret) -> Mapping[str, str]:
     return {"secret_id": Secret(value.bytes).reveal()}

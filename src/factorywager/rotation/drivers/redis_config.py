@@ -13,18 +13,18 @@ from collections.abc import Iterator
 from typing import Final
 
 from ...errors import PlatformError
-from ...transports.files.reading import read_found
-from ...transports.http_network import is_here
-from ..wire.redis_session import Redis, Reply
+from ...transports.files.reading import read_regular_file
+from ...transports.http_network import is_localhost
+from ..wire.redis_session import RedisReply, RedisSession
 
-_LONGEST: Final = 1 << 22  # bytes of a configuration file
-_DEEPEST: Final = 8  # includes within includes
+_MAX_FILE_SIZE: Final = 1 << 22  # bytes of a configuration file
+_MAX_INCLUDE_DEPTH: Final = 8  # includes within includes
 _BUILT_IN_MODULES: Final = ("vectorset", "lua")  # listed as modules by Redis 8 and Valkey 9.1, and never written
 
 Directives = list[tuple[str, str]]  # each name, with its first argument
 
 
-def find_rewrite_risk(session: Redis) -> str | None:
+def find_rewrite_risk(session: RedisSession) -> str | None:
     """Why rewriting the configuration file could stop the server from starting; ``None`` if nothing suggests that."""
     try:
         info = _decode(session.command("INFO")).splitlines()
@@ -54,10 +54,12 @@ def _read_local_config(host: str, facts: dict[str, str]) -> tuple[Directives, Di
     try:
         # Behind a forwarded port, the same path is another file.
         process = f"/proc/{int(facts['process_id'])}"
-        if not is_here(host) or not read_found(f"{process}/comm", _LONGEST).startswith((b"redis", b"valkey")):
+        if not is_localhost(host) or not read_regular_file(f"{process}/comm", _MAX_FILE_SIZE).startswith(
+            (b"redis", b"valkey")
+        ):
             return None
         main = _read_directives(facts["config_file"])
-        return main, list(_read_included(main, _DEEPEST))
+        return main, list(_read_included(main, _MAX_INCLUDE_DEPTH))
     except (OSError, KeyError, ValueError):
         return None
 
@@ -79,16 +81,16 @@ def _read_included(directives: Directives, depth: int) -> Iterator[tuple[str, st
 
 def _read_directives(path: str) -> Directives:
     directives = []
-    for line in os.fsdecode(read_found(os.path.realpath(path), _LONGEST)).splitlines():
+    for line in os.fsdecode(read_regular_file(os.path.realpath(path), _MAX_FILE_SIZE)).splitlines():
         words = line.split()
         if len(words) > 1 and (name := words[0].strip("\"'").lower()) in ("user", "include", "loadmodule"):
             directives.append((name, shlex.split(line)[1] if words[1][0] in "\"'" else words[1]))
     return directives
 
 
-def _decode(reply: Reply) -> str:
+def _decode(reply: RedisReply) -> str:
     return reply.decode("utf-8", "replace") if isinstance(reply, bytes) else ""
 
 
-def _decode_list(reply: Reply) -> list[str]:
+def _decode_list(reply: RedisReply) -> list[str]:
     return [_decode(each) for each in reply] if isinstance(reply, list) else []

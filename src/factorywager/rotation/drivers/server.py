@@ -16,14 +16,14 @@ from urllib.parse import SplitResult, quote, unquote, urlencode, urlsplit
 from ...detection.login import Login
 from ...errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow, Work
-from ...matching.accesses import FoundLogin, accesses, with_login
-from ...matching.parts import parts
+from ...matching.accesses import FoundLogin, find_logins, replace_login
+from ...matching.parts import find_secret_parts
 from ...matching.tls_names import detect_syntax
 from ...model import Ref, Secret
 from ...transports.database_tls.options import TLS_SCHEMES, Engine, mark_syntax, read_tls_policy
 from ...transports.database_tls.policy import TlsPolicy
 from ..driver import Facts, Means
-from ..within import MEMBER, several
+from ..within import MEMBER_OPTION, ambiguous_secret_error
 from . import ENGINES
 from .generated import Generated
 
@@ -32,11 +32,11 @@ OPTIONS: Final = {
     "admin": "secret with the URL of an account that is allowed to change the password (default: the user being "
     "rotated)",
     "length": "number of characters in the new password (default: 32)",
-    **MEMBER,
+    **MEMBER_OPTION,
 }
 
 # Seconds until a standby has heard of a change, or a pooler has forgotten what it knew.
-PATIENCE: Final = 10.0
+PROPAGATION_TIMEOUT: Final = 10.0
 
 _LINE_ENDS: Final = "\r\n"  # which some programs leave behind a password
 _URL: Final = re.compile(r"(?P<scheme>[a-z0-9+]+)://(?:(?P<user>[^/?#]*)@)?(?P<hosts>[^/?#]*)(?P<rest>.*)", re.DOTALL)
@@ -62,7 +62,7 @@ class ServerDriver(Generated):
     engines: ClassVar[str]
     port: ClassVar[int]
     names_user: ClassVar[bool] = True
-    facts = Facts(patience=PATIENCE)
+    facts = Facts(patience=PROPAGATION_TIMEOUT)
     turns: ClassVar[str] = ""
 
     def __init__(self, means: Means) -> None:
@@ -83,7 +83,7 @@ class ServerDriver(Generated):
             self.facts = self.facts._replace(overlap=True)
 
     @classmethod
-    def made(cls, means: Means) -> Flow[Self]:
+    def create(cls, means: Means) -> Flow[Self]:
         """The driver, ready for use.
 
         Raises:
@@ -104,32 +104,32 @@ class ServerDriver(Generated):
         if admin is not None:
             ref = Ref.of(self._means.ref.service, admin)
             self._admin = (yield from self._means.operations.require(ref)).reveal()
-            self.places(self._admin)
+            self.server_urls(self._admin)
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         yield from ()
         before = old.reveal()
-        user, access = self._user_after(before), self.access(before)
+        user, access = self._next_user(before), self.access(before)
         password = self.draw(old)
         if access is None:
             return Secret(password.reveal() + before[len(before.rstrip(_LINE_ENDS)) :])
-        return Secret(with_login(before, access.login, Login(user or access.login.user, password.reveal())))
+        return Secret(replace_login(before, access.login, Login(user or access.login.user, password.reveal())))
 
     def verify(self, value: Secret) -> Flow[bool]:
         text = value.reveal()
-        return (yield from self.work(lambda: self.accepts(text)))
+        return (yield from self.run_blocking(lambda: self.accepts(text)))
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
-        return self._refusing(partial(self.put, new.reveal(), None if old is None else old.reveal()))
+        return self._run_rejectable(partial(self.put, new.reveal(), None if old is None else old.reveal()))
 
-    def _refusing(self, function: Callable[[], None]) -> Flow[None]:
+    def _run_rejectable(self, function: Callable[[], None]) -> Flow[None]:
         """Run a function that blocks, and that the server may refuse.
 
         Raises:
             ConflictError: the server refused, and nothing was changed.
         """
         try:
-            yield from self.work(function)
+            yield from self.run_blocking(function)
         except PlatformError as error:
             if error.native is None:
                 raise
@@ -143,8 +143,8 @@ class ServerDriver(Generated):
             ConflictError: see `examine`.
         """
         text = old.reveal()
-        yield from self._refusing(partial(self.examine, text))
-        unsure = accesses(text) if self.access(text) is None else ()
+        yield from self._run_rejectable(partial(self.examine, text))
+        unsure = find_logins(text) if self.access(text) is None else ()
         if unsure and not (yield from self.verify(old)):
             raise ArgumentValueError(
                 f"the server rejects the stored value as a password; it may be USER:PASSWORD for the user "
@@ -153,7 +153,7 @@ class ServerDriver(Generated):
                 f"password, replace it first with `fw set NAME --generate`",
             )
 
-    def _user_after(self, before: str) -> str | None:
+    def _next_user(self, before: str) -> str | None:
         """The user of the next value; ``None`` if it stays."""
         if not self.users:
             return None
@@ -182,7 +182,7 @@ class ServerDriver(Generated):
             ConflictError: it would change more, or be forgotten.
         """
 
-    def enter(self, value: str, *, leads: bool = False) -> Any:
+    def open_session(self, value: str, *, leads: bool = False) -> Any:
         """A session of this value's login, for a ``with`` block, with the first of its hosts that serves; blocks.
 
         Args:
@@ -191,7 +191,7 @@ class ServerDriver(Generated):
         Raises:
             AuthenticationError: the server refuses the login.
         """
-        *others, last = self.places(value)
+        *others, last = self.server_urls(value)
         for url in others:
             try:
                 session = self.connect(url, self.login(value))
@@ -201,12 +201,12 @@ class ServerDriver(Generated):
                 if leads:  # one that follows may not have heard of the password yet
                     continue
                 raise
-            if not leads or not self.follows(session):
+            if not leads or not self.is_replica(session):
                 return session
             session.close()
         return self.connect(last, self.login(value))
 
-    def follows(self, session: Any) -> bool:
+    def is_replica(self, session: Any) -> bool:
         """Whether a session's server copies all changes from another one, and takes none itself."""
         return False
 
@@ -228,12 +228,12 @@ class ServerDriver(Generated):
     def accepts(self, value: str) -> bool:
         """Whether the server accepts a value's login; blocks."""
         try:
-            with self.enter(value):
+            with self.open_session(value):
                 return True
         except AuthenticationError:
             return False
 
-    def manager(self, *values: str | None) -> Any:
+    def open_admin_session(self, *values: str | None) -> Any:
         """A session that may change the password: the named login's, else the user's own, by a value that works.
 
         Raises:
@@ -242,7 +242,7 @@ class ServerDriver(Generated):
         for value in [self._admin] if self._admin is not None else values:
             if value is not None:
                 try:
-                    return self.enter(value, leads=True)
+                    return self.open_session(value, leads=True)
                 except AuthenticationError:
                     continue
         raise ConflictError(
@@ -250,7 +250,7 @@ class ServerDriver(Generated):
             hint="specify a secret with admin credentials (options=admin=NAME)",
         )
 
-    def work(self, function: Callable[[], T]) -> Flow[T]:
+    def run_blocking(self, function: Callable[[], T]) -> Flow[T]:
         """Run a function that blocks."""
         result: T = yield Work(function, self.deadline)
         return result
@@ -265,7 +265,7 @@ class ServerDriver(Generated):
         access = self.access(value)
         password = value.rstrip(_LINE_ENDS) if access is None else access.login.password
         user = None if access is None else access.login.user
-        return Login(user or unquote(self.places(value)[0].username or "") or None, password)
+        return Login(user or unquote(self.server_urls(value)[0].username or "") or None, password)
 
     def access(self, value: str) -> FoundLogin | None:
         """The login within a value; ``None`` if all of it is a password.
@@ -273,13 +273,13 @@ class ServerDriver(Generated):
         Raises:
             ArgumentValueError: there is none, or several have different passwords.
         """
-        said = next((url.username for url in _urls(self._url or "")), None)
+        said = next((url.username for url in _split_host_urls(self._url or "")), None)
         found = [
             access
-            for access in accesses(value)
+            for access in find_logins(value)
             if access.is_certain or (said is not None and access.login.user == unquote(said))
         ]
-        if not found and not parts(value).is_certain:
+        if not found and not find_secret_parts(value).is_certain:
             return None
         own = [access for access in found if re.search(self.engines, access.engine)]
         wanted = own or [access for access in found if not access.engine]
@@ -294,21 +294,23 @@ class ServerDriver(Generated):
                 else "run `fw edit NAME` to view or change the value",
             )
         if len({access.login for access in wanted}) > 1:
-            raise several(access.name for access in wanted)
+            raise ambiguous_secret_error(access.name for access in wanted)
         return next((access for access in wanted if access.hosts), wanted[0])
 
-    def places(self, value: str) -> list[SplitResult]:
+    def server_urls(self, value: str) -> list[SplitResult]:
         """The URL of the server, or of each of its hosts.
 
         Raises:
             ArgumentValueError: neither the value nor ``url`` has one.
         """
-        access, given = self.access(value), list(_urls(self._url or ""))
+        access, given = self.access(value), list(_split_host_urls(self._url or ""))
         found = [url for url in given if url.scheme.partition("+")[0] in self.schemes and url.hostname]
         if access is not None and access.hosts:
             scheme = access.engine.partition("+")[0]
             user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
-            own = _urls(f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}")
+            own = _split_host_urls(
+                f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}"
+            )
             named = {url.hostname: url for url in found}
             found = [_merge_tls(url._replace(path=access.path), named.get(url.hostname)) for url in own]
         if access is not None:
@@ -325,7 +327,7 @@ class ServerDriver(Generated):
 
 
 @contextmanager
-def unclear() -> Iterator[None]:
+def mark_outcome_unknown() -> Iterator[None]:
     """For what follows a change: a refusal then does not mean that nothing was changed; see `ServerDriver.put`."""
     try:
         yield
@@ -342,7 +344,7 @@ def _merge_tls(url: SplitResult, given: SplitResult | None) -> SplitResult:
     return url._replace(query=query, fragment=given.fragment)
 
 
-def _urls(text: str) -> Iterator[SplitResult]:
+def _split_host_urls(text: str) -> Iterator[SplitResult]:
     """The URL for each of the hosts that a URL names; none for another text."""
     found = _URL.fullmatch(text)
     for host in () if found is None else found["hosts"].split(","):

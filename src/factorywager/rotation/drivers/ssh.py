@@ -25,24 +25,25 @@ OPTIONS: Final = {
 
 # ssh's own status: it did not get as far as the command
 _FAILED: Final = 255
-_REFUSED: Final = "Permission denied"
-_RAN: Final = "factorywager-has-run"  # what a script prints at its end
+_DENIED: Final = "Permission denied"
+_DONE_MARKER: Final = "factorywager-has-run"  # what a script prints at its end
 
 # The new file has the rights of the old one, and a link stays one.
-_BEGIN: Final = (
+_SCRIPT_PRELUDE: Final = (
     'set -e; umask 077; f=$1; if [ -L "$f" ]; then f=$(readlink -f "$f"); fi; t="$f.$$"; trap \'rm -f "$t"\' EXIT; '
     'cp -p "$f" "$t"; '
 )
 # A key that is there stays, because the other one's line, of which it would be a copy, may have gone.
 _ADD: Final = (
-    _BEGIN + 'grep -qF "$2" "$f" || { { grep "" "$f"; grep -F "$3" "$f" | sed "s#$3#$2#"; } > "$t"; mv "$t" "$f"; }'
+    _SCRIPT_PRELUDE
+    + 'grep -qF "$2" "$f" || { { grep "" "$f"; grep -F "$3" "$f" | sed "s#$3#$2#"; } > "$t"; mv "$t" "$f"; }'
 )
 # 1 means that no line is left; any other status, that the new file is not whole, as on a full disk.
-_REMOVE: Final = _BEGIN + '{ grep -vF "$2" "$f" || [ $? = 1 ]; } > "$t"; mv "$t" "$f"'
+_REMOVE: Final = _SCRIPT_PRELUDE + '{ grep -vF "$2" "$f" || [ $? = 1 ]; } > "$t"; mv "$t" "$f"'
 
 # Ends every session of the user but this one: a process of sshd that serves one is called "sshd: USER@pts/0", from
 # OpenSSH 9.8 on "sshd-session: …".  Ancestors are this one's.  The second form of ps is busybox's.
-_END: Final = """
+_END_SESSIONS: Final = """
 { ps -A -o pid= -o ppid= -o args= 2>/dev/null || ps -o pid,ppid,args; } | awk -v own=$$ -v user="$(id -un)@" '
     { above[$1] = $2 }
     ($3 == "sshd:" || $3 == "sshd-session:") && index($4, user) == 1 { serving[$1] = 1 }
@@ -51,7 +52,7 @@ _END: Final = """
 """
 
 
-def make(means: Means) -> Flow[SshKey]:
+def make(means: Means) -> Flow[SshKeyDriver]:
     """The driver.
 
     Raises:
@@ -63,10 +64,10 @@ def make(means: Means) -> Flow[SshKey]:
             "the `ssh` driver needs the user and server that the key logs in to",
             hint="specify the user and server (options=host=USER@HOST)",
         )
-    return SshKey(means)
+    return SshKeyDriver(means)
 
 
-class SshKey:
+class SshKeyDriver:
     """Rotates an SSH key by editing ``authorized_keys`` over ssh."""
 
     facts = Facts(overlap=True)
@@ -76,8 +77,8 @@ class SshKey:
         given = options.get("option", ())
         words = [given] if isinstance(given, str) else given
         own = ("BatchMode=yes", "IdentitiesOnly=yes", "IdentityAgent=none", "LogLevel=ERROR", "ControlPath=none")
-        self._words = [word for each in (*own, *words) for word in ("-o", each)]
-        self._words += ["-F", "none", "-p", str(options.get("port", 22)), options["host"]]
+        self._ssh_args = [word for each in (*own, *words) for word in ("-o", each)]
+        self._ssh_args += ["-F", "none", "-p", str(options.get("port", 22)), options["host"]]
         self._file = options.get("file", ".ssh/authorized_keys")
         self._means = means
 
@@ -105,7 +106,7 @@ class SshKey:
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         yield from self._run(_bytes(valid), _REMOVE, public_ssh_key(_bytes(value)))
         if sessions:  # of every key, since the server does not tell with which one a session began
-            yield from self._run(_bytes(valid), _END)
+            yield from self._run(_bytes(valid), _END_SESSIONS)
 
     # --- within -------------------------------------------------------------------------------------
 
@@ -115,31 +116,33 @@ class SshKey:
 
     def _run(self, key: bytes, script: str, *words: str) -> Flow[bool]:
         """Run a script there; returns whether the key logs in."""
-        logs_in: bool = yield Work(partial(self._ran, key, script, words), self._deadline)
+        logs_in: bool = yield Work(partial(self._run_blocking, key, script, words), self._deadline)
         return logs_in
 
-    def _ran(self, key: bytes, script: str, words: tuple[str, ...]) -> bool:
+    def _run_blocking(self, key: bytes, script: str, words: tuple[str, ...]) -> bool:
         from shlex import join
 
-        from ...transports.processes import Command, Run, find
+        from ...transports.processes import Command, RunProcess, find_program
         from ...transports.supervision.private_folder import open_private_folder
 
         environment = self._means.environment
         files = open_private_folder(environment)
         try:
             path = files.put("key", key, 0o600)
-            there = join(["sh", "-c", f"{script}\necho {_RAN}", "sh", self._file, *words])
-            argv = [find("ssh", environment), "-i", path, *self._words, there]
-            finished = Run(Command(argv, environment, self._means.directory), self._deadline).perform()
+            there = join(["sh", "-c", f"{script}\necho {_DONE_MARKER}", "sh", self._file, *words])
+            argv = [find_program("ssh", environment), "-i", path, *self._ssh_args, there]
+            finished = RunProcess(Command(argv, environment, self._means.directory), self._deadline).perform()
         finally:
             files.close()
-        if finished.status == _FAILED and _REFUSED in finished.complaint:
+        if finished.status == _FAILED and _DENIED in finished.complaint:
             return False
         if finished.status:
-            raise PlatformError(f"{self._words[-1]}: {finished.complaint or 'unknown error'}", native=finished.status)
-        if _RAN.encode() not in finished.output:
+            raise PlatformError(
+                f"{self._ssh_args[-1]}: {finished.complaint or 'unknown error'}", native=finished.status
+            )
+        if _DONE_MARKER.encode() not in finished.output:
             raise ConflictError(
-                f"{self._words[-1]} restricts this key to a forced command, so it cannot be rotated automatically",
+                f"{self._ssh_args[-1]} restricts this key to a forced command, so it cannot be rotated automatically",
                 hint=f"replace the key in authorized_keys yourself, then store the new private key with "
                 f"`{redirect_input('fw set NAME')}`",
             )

@@ -11,9 +11,9 @@ from .mariadb_plugins import NATIVE
 
 # The first byte of the server's packets
 DONE: Final = 0x00
-ASKS_AGAIN: Final = 0xFE  # before the login; after a list it is its end
+AUTH_SWITCH_OR_EOF: Final = 0xFE  # before the login; after a list it is its end
 ERROR: Final = 0xFF
-GOES_ON: Final = b"\x01"  # the login; MariaDB leaves it out where nothing else can be meant
+MORE_DATA: Final = b"\x01"  # the login; MariaDB leaves it out where nothing else can be meant
 ANOTHER_FACTOR: Final = 0x02
 _NULL: Final = 0xFB
 
@@ -36,7 +36,7 @@ class Greeting(NamedTuple):
     challenge: bytes
 
 
-def greeting(body: bytes) -> Greeting:
+def parse_greeting(body: bytes) -> Greeting:
     """
     Raises:
         PlatformError: this is not such a server.
@@ -48,30 +48,30 @@ def greeting(body: bytes) -> Greeting:
     return Greeting(bool(capabilities & _TLS), rest[4:12] + rest[31:43])
 
 
-def ask_for_tls() -> bytes:
+def encode_tls_request() -> bytes:
     """The packet after which TLS begins."""
     return _head(_CAPABILITIES | _TLS)
 
 
-def login(user: str, answer: bytes, *, encrypted: bool) -> bytes:
+def encode_login(user: str, answer: bytes, *, encrypted: bool) -> bytes:
     """The packet with the login."""
     head = _head(_CAPABILITIES | (_TLS if encrypted else 0))
     return head + user.encode() + b"\0" + bytes([len(answer)]) + answer + NATIVE.encode() + b"\0"
 
 
-def query(text: str) -> bytes:
+def encode_query(text: str) -> bytes:
     """A simple query."""
     return _QUERY + text.encode()
 
 
-def failure(body: bytes) -> tuple[int, str]:
+def parse_error(body: bytes) -> tuple[int, str]:
     """An error's number and message."""
     (number,) = unpack_from("<H", body, 1)
     text = body[3:].decode("utf-8", "replace")
     return number, text[6:] if text.startswith("#") else text
 
 
-def values(body: bytes) -> Iterator[str | None]:
+def parse_row(body: bytes) -> Iterator[str | None]:
     """A row's columns, each shorter than 64 KiB."""
     at = 0
     while at < len(body):
@@ -87,7 +87,7 @@ def values(body: bytes) -> Iterator[str | None]:
         at += size
 
 
-def name(text: str) -> str:
+def quote_string(text: str) -> str:
     """A text as a string of SQL."""
     return "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
 

@@ -22,7 +22,7 @@ NATIVE: Final = "mysql_native_password"
 
 _CHALLENGE: Final = 20  # bytes; a zero follows
 _LONG_CHALLENGE: Final = 32  # of MariaDB's later plug-ins
-_MOST_WORK: Final = 3  # Connector/C refuses more: the exponent is the server's choice
+_MAX_WORK_FACTOR: Final = 3  # Connector/C refuses more: the exponent is the server's choice
 _NOT_CACHED: Final = b"\x04"
 _LETTERS: Final = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
@@ -41,7 +41,7 @@ class LoginChallenge(NamedTuple):
     more: bytes | None = None
 
 
-class Plugin(NamedTuple):
+class AuthPlugin(NamedTuple):
     """One authentication plugin.
 
     Attributes:
@@ -84,7 +84,7 @@ def _native(password: str, asked: LoginChallenge) -> bytes:
     return native_answer(password, asked.challenge)
 
 
-def _native_hashed(password: str, _like: str) -> str:
+def _hash_native(password: str, _like: str) -> str:
     return f"*{_sha1(_sha1(password.encode())).hex().upper()}"
 
 
@@ -94,7 +94,7 @@ def _native_hashed(password: str, _like: str) -> str:
 def _ed25519(password: str, asked: LoginChallenge) -> bytes:
     """A signature (RFC 8032, 5.1.6) whose secret is a password of any length, which cryptography does not take."""
     nacl, message = _nacl(), asked.challenge[:_LONG_CHALLENGE]
-    scalar, prefix = _secret(password)
+    scalar, prefix = _expand_ed25519_key(password)
     public = nacl.crypto_scalarmult_ed25519_base_noclamp(scalar)
     nonce = nacl.crypto_core_ed25519_scalar_reduce(sha512(prefix + message).digest())
     point = nacl.crypto_scalarmult_ed25519_base_noclamp(nonce)
@@ -103,11 +103,11 @@ def _ed25519(password: str, asked: LoginChallenge) -> bytes:
     return bytes(point + nacl.crypto_core_ed25519_scalar_add(product, nonce))
 
 
-def _ed25519_hashed(password: str, _like: str) -> str:
-    return _text(_nacl().crypto_scalarmult_ed25519_base_noclamp(_secret(password)[0]))
+def _hash_ed25519(password: str, _like: str) -> str:
+    return _base64_unpadded(_nacl().crypto_scalarmult_ed25519_base_noclamp(_expand_ed25519_key(password)[0]))
 
 
-def _secret(password: str) -> tuple[bytes, bytes]:
+def _expand_ed25519_key(password: str) -> tuple[bytes, bytes]:
     """The scalar, and the prefix of nonces."""
     raw = sha512(password.encode()).digest()
     return bytes([raw[0] & 248, *raw[1:31], raw[31] & 63 | 64]), raw[32:]
@@ -121,10 +121,10 @@ def _nacl() -> Any:
     try:
         from nacl import bindings
     except ImportError:
-        from ...model.installation import with_extra
+        from ...model.installation import format_extra_hint
 
         raise UnavailableError(
-            "MariaDB's ed25519 authentication requires the PyNaCl package", hint=with_extra("mariadb")
+            "MariaDB's ed25519 authentication requires the PyNaCl package", hint=format_extra_hint("mariadb")
         ) from None
     return bindings
 
@@ -133,15 +133,15 @@ def _parsec(password: str, asked: LoginChallenge) -> bytes:
     kept = asked.more
     if kept is None:
         return b""  # asks for the salt
-    if kept[:1] != b"P" or len(kept) != 20 or kept[1] > _MOST_WORK:
+    if kept[:1] != b"P" or len(kept) != 20 or kept[1] > _MAX_WORK_FACTOR:
         raise PlatformError("the server requested an unsupported variant of parsec authentication")
     own = os.urandom(_LONG_CHALLENGE)
     return own + _parsec_key(password, kept[2:], kept[1]).sign(asked.challenge[:_LONG_CHALLENGE] + own)
 
 
-def _parsec_hashed(password: str, like: str) -> str:
+def _hash_parsec(password: str, like: str) -> str:
     key = _parsec_key(password, b64decode(like[3:27]), int(like[1]))
-    return f"{like[:27]}:{_text(key.public_key().public_bytes_raw())}"
+    return f"{like[:27]}:{_base64_unpadded(key.public_key().public_bytes_raw())}"
 
 
 def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
@@ -160,11 +160,11 @@ def _caching_sha2(password: str, asked: LoginChallenge) -> bytes | None:
     return _xor(inner, sha256(sha256(inner).digest() + asked.challenge[:_CHALLENGE]).digest())
 
 
-def _caching_sha2_hashed(password: str, like: str) -> str:
+def _hash_caching_sha2(password: str, like: str) -> str:
     return like[:27] + _sha256_crypt(password.encode(), like[7:27].encode(), int(like[3:6], 16) * 1000)
 
 
-def _sha256_hashed(password: str, like: str) -> str:
+def _hash_sha256(password: str, like: str) -> str:
     return f"{like[:23]}${_sha256_crypt(password.encode(), like[3:23].encode(), 5000)}"
 
 
@@ -183,27 +183,27 @@ def _sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:
     """The hash of SHA-crypt (Drepper's specification), with MySQL's longer salts, which no library takes."""
     size = len(password)
     once = sha256(password + salt + password).digest()
-    begin = password + salt + _filled(once, size)
+    begin = password + salt + _repeat_to_length(once, size)
     while size:
         begin += once if size & 1 else password
         size >>= 1
     digest = sha256(begin).digest()
-    word = _filled(sha256(password * len(password)).digest(), len(password))
-    grain = _filled(sha256(salt * (16 + digest[0])).digest(), len(salt))
+    word = _repeat_to_length(sha256(password * len(password)).digest(), len(password))
+    grain = _repeat_to_length(sha256(salt * (16 + digest[0])).digest(), len(salt))
     for turn in range(rounds):
         between = (grain if turn % 3 else b"") + (word if turn % 7 else b"")
         digest = sha256(word + between + digest if turn % 2 else digest + between + word).digest()
     triples = [bytes(digest[(turn * 21 + step) % 30] for step in (0, 10, 20)) for turn in range(10)]
-    return "".join(map(_lettered, [*triples, digest[:29:-1]]))
+    return "".join(map(_encode_crypt64, [*triples, digest[:29:-1]]))
 
 
-def _lettered(raw: bytes) -> str:
+def _encode_crypt64(raw: bytes) -> str:
     """Six bits a letter, the last ones first."""
     number = int.from_bytes(raw)
     return "".join(_LETTERS[number >> 6 * place & 63] for place in range(len(raw) + 1))
 
 
-def _filled(raw: bytes, size: int) -> bytes:
+def _repeat_to_length(raw: bytes, size: int) -> bytes:
     """Bytes again and again, up to a length."""
     return (raw * (size // len(raw) + 1))[:size]
 
@@ -216,17 +216,19 @@ def _xor(one: bytes, other: bytes) -> bytes:
     return bytes(a ^ b for a, b in zip(one, other, strict=True))
 
 
-def _text(raw: bytes) -> str:
+def _base64_unpadded(raw: bytes) -> str:
     return b64encode(raw).decode().rstrip("=")
 
 
 PLUGINS: Final = MappingProxyType(
     {
-        NATIVE: Plugin(_native, _native_hashed),
-        "ed25519": Plugin(_ed25519, _ed25519_hashed),
-        "parsec": Plugin(_parsec, _parsec_hashed, "P0:", (3, 27)),
-        "caching_sha2_password": Plugin(_caching_sha2, _caching_sha2_hashed, "$A$005$", (7, 27), needs_cleartext=True),
-        "sha256_password": Plugin(_plain, _sha256_hashed, "$5$", (3, 23), needs_cleartext=True),
+        NATIVE: AuthPlugin(_native, _hash_native),
+        "ed25519": AuthPlugin(_ed25519, _hash_ed25519),
+        "parsec": AuthPlugin(_parsec, _hash_parsec, "P0:", (3, 27)),
+        "caching_sha2_password": AuthPlugin(
+            _caching_sha2, _hash_caching_sha2, "$A$005$", (7, 27), needs_cleartext=True
+        ),
+        "sha256_password": AuthPlugin(_plain, _hash_sha256, "$5$", (3, 23), needs_cleartext=True),
     }
 )
 """By their names in accounts; at a login, MariaDB puts ``client_`` before one of them."""

@@ -11,13 +11,13 @@ from ...flow import Deadline
 from ...transports.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
 from ...transports.sockets import ServerSession
 from . import mariadb as wire
-from .mariadb_plugins import PLUGINS, LoginChallenge, Plugin, native_answer
+from .mariadb_plugins import PLUGINS, AuthPlugin, LoginChallenge, native_answer
 
 _DENIED: Final = frozenset({1045, 1862})  # it is wrong, or has expired; MariaDB's list of error codes has the numbers
-_FOR_NOW: Final = frozenset({1040, 1203, 1226, 1053})  # too many connections, of all or of one; it is stopping
+_TRANSIENT_ERRORS: Final = frozenset({1040, 1203, 1226, 1053})  # too many connections, of all or of one; it is stopping
 
 
-class MariaDB(ServerSession):
+class MariaDbSession(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
 
     Raises:
@@ -44,36 +44,36 @@ class MariaDB(ServerSession):
             PlatformError: the server refused it, and has changed nothing.
         """
         self._number = 0
-        self._send(wire.query(text))
+        self._send(wire.encode_query(text))
         if self._packet()[0] == wire.DONE:
             return []
-        while self._packet()[0] != wire.ASKS_AGAIN:  # the names of the columns
+        while self._packet()[0] != wire.AUTH_SWITCH_OR_EOF:  # the names of the columns
             pass
         rows = []
-        while (row := self._packet())[0] != wire.ASKS_AGAIN:
-            rows.append(list(wire.values(row)))
+        while (row := self._packet())[0] != wire.AUTH_SWITCH_OR_EOF:
+            rows.append(list(wire.parse_row(row)))
         return rows
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
-        greeting = wire.greeting(self._packet())
+        greeting = wire.parse_greeting(self._packet())
         encrypted = greeting.speaks_tls and policy.mode != TlsMode.DISABLE
         if encrypted:
-            self._send(wire.ask_for_tls())
+            self._send(wire.encode_tls_request())
             self._stream.encrypt(policy)
         else:
             policy.check_unencrypted(self._stream.place)
         proof = native_answer(login.password, greeting.challenge)
-        self._send(wire.login(login.user or "", proof, encrypted=encrypted))
-        plugin: Plugin | None = None
+        self._send(wire.encode_login(login.user or "", proof, encrypted=encrypted))
+        plugin: AuthPlugin | None = None
         while (body := self._packet())[0] != wire.DONE:
-            if body[0] == wire.ASKS_AGAIN:  # once for each password that it accepts
+            if body[0] == wire.AUTH_SWITCH_OR_EOF:  # once for each password that it accepts
                 name, _, challenge = body[1:].partition(b"\0")
                 plugin, asked = (
                     PLUGINS.get(name.decode("ascii", "replace").removeprefix("client_")),
                     LoginChallenge(challenge, policy.verifies_server),
                 )
             elif plugin is not None:
-                asked = asked._replace(more=body.removeprefix(wire.GOES_ON))
+                asked = asked._replace(more=body.removeprefix(wire.MORE_DATA))
             if plugin is None or body[0] == wire.ANOTHER_FACTOR:
                 raise PlatformError(f"{self._stream.place} requires an authentication method other than a password")
             reply = plugin.answer(login.password, asked)
@@ -92,10 +92,10 @@ class MariaDB(ServerSession):
             raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a MariaDB or MySQL server")
         if body[0] != wire.ERROR:
             return body
-        number, said = wire.failure(body)
+        number, said = wire.parse_error(body)
         message = f"{self._stream.place}: {said}"
         if number in _DENIED:
             raise AuthenticationError(message, native=number)
-        if number in _FOR_NOW:
+        if number in _TRANSIENT_ERRORS:
             raise UnavailableError.for_now(message)
         raise PlatformError(message, native=number)

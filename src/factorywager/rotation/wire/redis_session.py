@@ -11,16 +11,16 @@ from ...flow import Deadline
 from ...transports.database_tls.policy import TlsMode, TlsPolicy
 from ...transports.sockets import ServerSession
 
-Reply: TypeAlias = "bytes | int | list[Reply] | None"
+RedisReply: TypeAlias = "bytes | int | list[RedisReply] | None"
 
-_LONGEST_LINE: Final = 1 << 16  # bytes
-_LONGEST: Final = 1 << 24  # bytes of a text, or members of a list
+_MAX_LINE_LENGTH: Final = 1 << 16  # bytes
+_MAX_REPLY_SIZE: Final = 1 << 24  # bytes of a text, or members of a list
 _REFUSED: Final = "WRONGPASS"
-_REPEATED: Final = ", with args beginning with"  # a server whose AUTH has another name repeats the password
-_FOR_NOW: Final = ("LOADING", "BUSY", "MASTERDOWN", "ERR max number of clients")
+_ECHOED_ARGUMENTS: Final = ", with args beginning with"  # a server whose AUTH has another name repeats the password
+_TRANSIENT_ERRORS: Final = ("LOADING", "BUSY", "MASTERDOWN", "ERR max number of clients")
 
 
-class Redis(ServerSession):
+class RedisSession(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
 
     Raises:
@@ -33,7 +33,7 @@ class Redis(ServerSession):
     def __init__(self, host: str, port: int, login: Login, policy: TlsPolicy, deadline: Deadline) -> None:
         super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
-    def command(self, *words: str) -> Reply:
+    def command(self, *words: str) -> RedisReply:
         """Send a command; returns the server's answer.
 
         Raises:
@@ -48,18 +48,18 @@ class Redis(ServerSession):
             self._stream.encrypt(policy)
         self.command("AUTH", login.user or "default", login.password)
 
-    def _reply(self) -> Reply:
-        line = self._stream.line(_LONGEST_LINE)
+    def _reply(self) -> RedisReply:
+        line = self._stream.line(_MAX_LINE_LENGTH)
         kind, rest = line[:1], line[1:]
         if kind == b"+":
             return rest
         if kind == b"-":
-            raise self._refused(rest.decode("utf-8", "replace").partition(_REPEATED)[0])
+            raise self._refused(rest.decode("utf-8", "replace").partition(_ECHOED_ARGUMENTS)[0])
         try:
             number = int(rest)
         except ValueError:
-            number = _LONGEST + 1
-        if number > _LONGEST or kind not in (b":", b"$", b"*"):
+            number = _MAX_REPLY_SIZE + 1
+        if number > _MAX_REPLY_SIZE or kind not in (b":", b"$", b"*"):
             raise PlatformError(f"{self._stream.place} does not appear to be a Redis server")
         if kind == b":":
             return number
@@ -72,6 +72,6 @@ class Redis(ServerSession):
     def _refused(self, message: str) -> AuthenticationError | UnavailableError | PlatformError:
         if message.startswith(_REFUSED):
             return AuthenticationError(f"{self._stream.place}: {message}")
-        if message.startswith(_FOR_NOW):
+        if message.startswith(_TRANSIENT_ERRORS):
             return UnavailableError.for_now(f"{self._stream.place}: {message}")
         return PlatformError(f"{self._stream.place}: {message}", native=message)

@@ -30,16 +30,16 @@ if TYPE_CHECKING:
 
     from ...transports.supervision.named_pipe import NamedPipe
 
-_NO_READERS = "python-decouple and Bun without --env-file ignore pipes; use --link for them"
+_PIPE_LIMITS_NOTE = "python-decouple and Bun without --env-file ignore pipes; use --link for them"
 if not hasattr(os, "memfd_create"):  # which --link needs
-    _NO_READERS = "python-decouple and Bun without --env-file ignore pipes; start them with `fw run`"
-_FORMS = ("dotenv", "dotenv-expand")
+    _PIPE_LIMITS_NOTE = "python-decouple and Bun without --env-file ignore pipes; start them with `fw run`"
+_FORMATS = ("dotenv", "dotenv-expand")
 
 
 class Options(ScopedOptions):
     path: str = argument("PATH", "where to serve the file, for example .env")
     format: str = option(
-        "--format", "FORMAT", f"{' or '.join(_FORMS)} (default: dotenv)", choices=_FORMS, default="dotenv"
+        "--format", "FORMAT", f"{' or '.join(_FORMATS)} (default: dotenv)", choices=_FORMATS, default="dotenv"
     )
     link: bool = flag("--link", help="serve a link to an in-memory file, for tools that ignore pipes")
     only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")
@@ -55,16 +55,16 @@ def run(session: Session, options: Options) -> Result[None]:
         )
     import signal
 
-    from ...transports.git import refuse_tracked
+    from ...transports.git import reject_tracked
 
-    refuse_tracked(options.path)
+    reject_tracked(options.path)
     session.allow_protected()
     ending = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
     ending -= {number for number in ending if signal.getsignal(number) is signal.SIG_IGN}  # nohup
     awaited = ending or {signal.SIGTERM}
     before = signal.pthread_sigmask(signal.SIG_BLOCK, awaited)
     try:
-        (_link if options.link else _pipe)(session, options, awaited)
+        (_serve_link if options.link else _serve_pipe)(session, options, awaited)
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
     return Result()
@@ -82,10 +82,10 @@ def _allow_prompts(session: Session, awaited: Collection[int]) -> Iterator[None]
         yield
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
-    session.stop_asking()
+    session.disable_prompts()
 
 
-def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
+def _serve_link(session: Session, options: Options, awaited: Collection[int]) -> None:
     """Renew the file when values change."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -96,13 +96,13 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
 
     paths: list[str] = []
 
-    def again() -> _Served:
-        served = _served(session, options)
+    def again() -> _Snapshot:
+        served = _take_snapshot(session, options)
         paths[:] = served.paths
         return served
 
     link = FileLink(options.path)
-    watch: RunWatch[_Served] = RunWatch(
+    watch: RunWatch[_Snapshot] = RunWatch(
         session.operations,
         signal.SIGCHLD,
         restarts=False,
@@ -115,7 +115,7 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
         with _allow_prompts(session, awaited):
             served = again()
         link.show(served.text.encode())
-        _say(session, options, served)
+        _announce(session, options, served)
         watch.begin(served)
         # only now: what a thread starts would inherit it, and Node would not see its children end
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
@@ -129,7 +129,7 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
         link.close()
 
 
-def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
+def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
     """Answer each reader with the values of that moment."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -139,11 +139,11 @@ def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
     from ...transports.supervision.named_pipe import NamedPipe
 
     main, ended, lost = get_ident(), Event(), Event()
-    said: set[str] = set()  # remarks about values
+    reported: set[str] = set()  # remarks about values
 
     def serve() -> None:
         try:
-            _serve(session, options, pipe, said)
+            _accept_readers(session, options, pipe, reported)
         finally:
             if not ended.is_set():  # the process that waits for readers was killed, or has failed
                 lost.set()
@@ -152,9 +152,9 @@ def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
     pipe = NamedPipe(options.path)
     try:
         with _allow_prompts(session, awaited):
-            served = _served(session, options)  # a mistake is reported here, not to the first reader
-        _say(session, options, served)
-        said.update(served.remarks)
+            served = _take_snapshot(session, options)  # a mistake is reported here, not to the first reader
+        _announce(session, options, served)
+        reported.update(served.remarks)
         Thread(target=serve, daemon=True).start()
         signal.sigwait(awaited)
         if lost.is_set():  # the next reader would wait for ever
@@ -164,16 +164,16 @@ def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
         pipe.close()
 
 
-def _say(session: Session, options: Options, served: _Served) -> None:
-    begun = f"serving {options.path}; press Ctrl-C to stop"
-    session.output.note("; ".join([begun, *([] if options.link else [_NO_READERS]), *served.remarks]))
+def _announce(session: Session, options: Options, served: _Snapshot) -> None:
+    message = f"serving {options.path}; press Ctrl-C to stop"
+    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *served.remarks]))
     if not served.text:
-        from .export import nothing
+        from .export import explain_empty_export
 
-        session.output.note(f"the file is empty: {nothing(current.project(session).manifest)}")
+        session.output.note(f"the file is empty: {explain_empty_export(current.project(session).manifest)}")
 
 
-def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) -> None:
+def _accept_readers(session: Session, options: Options, pipe: NamedPipe, reported: set[str]) -> None:
     """On a thread: answer one reader after the other."""
     from threading import Thread
 
@@ -186,22 +186,24 @@ def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) 
             return  # it is removed
         if is_read_under_broker(reader):
             session.output.note(f"a command under `fw run --broker` opened {options.path}, and was given no values")
-            _answer(reader, b"# No values under `fw run --broker`. Use the placeholders in the environment.\n")
+            _write_to_reader(reader, b"# No values under `fw run --broker`. Use the placeholders in the environment.\n")
             continue
         try:
-            text, remarks, _ = _served(session, options)
+            text, remarks, _ = _take_snapshot(session, options)
             for remark in remarks:
-                if remark not in said:
+                if remark not in reported:
                     session.output.warning(remark)  # once
         except FactoryWagerError as error:
             session.output.failure(
                 f"cannot provide values to a process that opened {options.path}: {error}", error.hint
             )
             text = "# FactoryWager could not read the values. See the terminal running `fw env-file` for the reason.\n"
-        Thread(target=_answer, args=(reader, text.encode()), daemon=True).start()  # a slow reader delays no other
+        Thread(
+            target=_write_to_reader, args=(reader, text.encode()), daemon=True
+        ).start()  # a slow reader delays no other
 
 
-def _answer(reader: int, text: bytes) -> None:
+def _write_to_reader(reader: int, text: bytes) -> None:
     from ...transports.files.private import write_all
 
     try:
@@ -211,7 +213,7 @@ def _answer(reader: int, text: bytes) -> None:
         os.close(reader)
 
 
-class _Served(NamedTuple):
+class _Snapshot(NamedTuple):
     """The values as they are at one moment.
 
     Attributes:
@@ -227,24 +229,24 @@ class _Served(NamedTuple):
         return f"_Served({len(self.text)} characters)"
 
 
-def _served(session: Session, options: Options) -> _Served:
+def _take_snapshot(session: Session, options: Options) -> _Snapshot:
     """The values as they are now; the project's files are read anew, too."""
-    from ...project.outcome import revealed
+    from ...project.outcome import reveal_and_wipe
     from ..exports.registry import EXPORTS
-    from ..selection import Selection, collect_blanks
+    from ..selection import VariableSelection, collect_blanks
 
-    project = current.project_of(session, session.settings.profiles)
-    resolver = current.resolver_of(session, project)
-    resolver.serve(served := os.path.abspath(options.path))
+    project = current.load_project(session, session.settings.profiles)
+    resolver = current.create_resolver(session, project)
+    resolver.exclude_served_file(served := os.path.abspath(options.path))
     try:
-        selection, skipped = Selection(resolver, options.scope, options.only, options.besides), list[str]()
+        selection, skipped = VariableSelection(resolver, options.scope, options.only, options.besides), list[str]()
         found = session.run(resolver.resolve_all(selection.declared, files_first=True))
         resolver.require(found)
         found |= session.run(selection.read_settings(skipped.append))
-        values = revealed({name: each for name, each in found.items() if each.declaration.file is None})
-        fitting, remarks = EXPORTS[options.format].fitting(values | collect_blanks(resolver, found))
+        values = reveal_and_wipe({name: each for name, each in found.items() if each.declaration.file is None})
+        fitting, remarks = EXPORTS[options.format].select_supported(values | collect_blanks(resolver, found))
         paths = [*project.present, *project.absent, *project.source_files]
         paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served]
-        return _Served(EXPORTS[options.format].write(fitting), [*skipped, *remarks], paths)
+        return _Snapshot(EXPORTS[options.format].write(fitting), [*skipped, *remarks], paths)
     finally:
         resolver.close()

@@ -24,38 +24,40 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ...cli.options import ScopedOptions, file_to_write, flag, option, repeated
+from ...cli.options import ScopedOptions, flag, option, parse_output_path, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
 from ...flow import Deadline
 from ...project import current
-from ...project.outcome import revealed
-from ...project.record import EXTENDED
+from ...project.outcome import reveal_and_wipe
+from ...project.record import EXTENDED_VARIABLES
 from ..exports import logins
-from ..exports.kept_names import kept, left_out
-from ..exports.managers import FORMS
+from ..exports.kept_names import describe_reserved, select_reserved
+from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
-from ..selection import Selection
+from ..selection import VariableSelection
 
 if TYPE_CHECKING:
     from ...project.commands.documents import ExportedAll
-    from ...project.dotenv.delivery import Delivery
+    from ...project.dotenv.delivery import DotenvDelivery
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
 
 _GITHUB = "github"
 _SYSTEMD = "systemd-creds"
-_UNDATED = 1 << 50  # the time in the record, in ms: the same values must give the same output
-_OF_PROJECTS = (*EXPORTS, _GITHUB, _SYSTEMD)
-_FORMS = (*_OF_PROJECTS, *FORMS)
+_FIXED_TIME = 1 << 50  # the time in the record, in ms: the same values must give the same output
+_PROJECT_FORMATS = (*EXPORTS, _GITHUB, _SYSTEMD)
+_ALL_FORMATS = (*_PROJECT_FORMATS, *MANAGER_FORMATS)
 
 
 class Options(ScopedOptions):
     EXCLUSIVE = tuple(("all", name) for name in ("unset", "scope", "only", "besides"))
     IGNORED = (("all", "secrets"),)
 
-    format: str = option("--format", "FORMAT", f"{', '.join(_FORMS)} (default: sh)", choices=_FORMS, default="sh")
+    format: str = option(
+        "--format", "FORMAT", f"{', '.join(_ALL_FORMATS)} (default: sh)", choices=_ALL_FORMATS, default="sh"
+    )
     secrets: bool = flag("--secrets", help="include secrets")
     force: bool = flag("--force", help="print secrets to a terminal, or overwrite the --output file")
     unset: bool = flag("--unset", help="print the commands that remove the variables")
@@ -63,7 +65,7 @@ class Options(ScopedOptions):
     besides: tuple[str, ...] = repeated("--except", "NAME", "exclude this variable (repeatable)")
     all: bool = flag("--all", help="export the whole store to another password manager")
     output: str | None = option(
-        "--output", "FILE", "write to this file, with mode 0600", short="-o", read=file_to_write
+        "--output", "FILE", "write to this file, with mode 0600", short="-o", read=parse_output_path
     )
 
 
@@ -72,13 +74,13 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         from .export_all import export_all
 
         return export_all(session, options)
-    if options.format not in _OF_PROJECTS:
+    if options.format not in _PROJECT_FORMATS:
         raise ArgumentValueError(
             f"--format {options.format} requires --all", hint="add --all to export the whole store"
         )
     if options.output is not None and options.json:
         raise ArgumentValueError("--output cannot be used with --json", hint="use --format json")
-    selection = Selection(current.resolver(session), options.scope, options.only, options.besides)
+    selection = VariableSelection(current.resolver(session), options.scope, options.only, options.besides)
     values, text, notes = (_unset if options.unset else _export)(session, options, selection)
     if options.output is not None and options.format != _GITHUB:
         write_output(options, text)
@@ -94,14 +96,14 @@ def write_output(options: Options, text: str) -> None:
         ConflictError: it exists, and ``--force`` was not given.
     """
     from ...transports.files.modes import warn_unless_private
-    from ...transports.files.private import create_whole
-    from ...transports.files.writing import write_over
+    from ...transports.files.private import create_atomically
+    from ...transports.files.writing import write_atomically
 
     assert options.output is not None
     raw = text.encode("utf-8", "backslashreplace")
     if options.force:
-        write_over(options.output, raw, 0o600)
-    elif not create_whole(options.output, raw):
+        write_atomically(options.output, raw, 0o600)
+    elif not create_atomically(options.output, raw):
         raise ConflictError(
             f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
         )
@@ -109,7 +111,7 @@ def write_output(options: Options, text: str) -> None:
         warn_unless_private(options.output)
 
 
-def _export(session: Session, options: Options, selection: Selection) -> tuple[dict[str, str], str, list[str]]:
+def _export(session: Session, options: Options, selection: VariableSelection) -> tuple[dict[str, str], str, list[str]]:
     """The variables, their text in the chosen format, and notes for the user."""
     manifest = current.project(session).manifest
     session.allow_protected()
@@ -132,14 +134,16 @@ def _export(session: Session, options: Options, selection: Selection) -> tuple[d
     if options.format == _SYSTEMD:
         return {}, _to_systemd(chosen, Deadline(options.timeout)), notes
     # a file has no value for a variable
-    values = revealed({name: each for name, each in chosen.items() if each.declaration.file is None})
+    values = reveal_and_wipe({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
-        from ...formats.classification import suspect
+        from ...formats.classification import find_suspicion
 
-        session.run(delivery.arrange(values))
-        secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *EXTENDED)]
+        session.run(delivery.compute_variables(values))
+        secret += [
+            name for name, value in delivery.variables.items() if value and name not in (*values, *EXTENDED_VARIABLES)
+        ]
         settings = {name: text for name, text in delivery.read_settings(values).items() if name in selection.settings}
-        secret += [name for name, text in settings.items() if suspect(name, text)]
+        secret += [name for name, text in settings.items() if find_suspicion(name, text)]
         given = {**delivery.variables, **settings}
         if withheld := [name for name in (*values, *selection.settings) if name not in given]:
             notes.append(
@@ -147,22 +151,22 @@ def _export(session: Session, options: Options, selection: Selection) -> tuple[d
             )
         values = given
     if not (notes or values):
-        notes.append(nothing(manifest))
+        notes.append(explain_empty_export(manifest))
     if options.format == _GITHUB:
-        if refused := kept(_GITHUB, values):
-            session.output.warning(left_out(refused, "the GitHub Actions runner"))
-            values = {name: value for name, value in values.items() if name not in refused}
+        if rejected := select_reserved(_GITHUB, values):
+            session.output.warning(describe_reserved(rejected, "the GitHub Actions runner"))
+            values = {name: value for name, value in values.items() if name not in rejected}
         return {}, _to_github(options, values, [name for name in secret if name in values]), notes
     form = EXPORTS[options.format]
-    fitting, remarks = form.fitting(values)
-    for remark in remarks:
+    supported, warnings = form.select_supported(values)
+    for remark in warnings:
         session.output.warning(remark)
     if delivery is not None and options.output is None:  # it goes to this very shell
         from ...project.inheritance import record_values
 
         resolver = current.resolver(session)
-        fitting |= record_values(fitting, resolver, selection.settings, delivery.modes, when=_UNDATED)
-    return values, form.write(fitting), notes
+        supported |= record_values(supported, resolver, selection.settings, delivery.modes, when=_FIXED_TIME)
+    return values, form.write(supported), notes
 
 
 def _may_print_secrets(options: Options) -> bool:
@@ -170,29 +174,31 @@ def _may_print_secrets(options: Options) -> bool:
     return options.secrets and (options.force or is_private or options.format == _SYSTEMD or not sys.stdout.isatty())
 
 
-def nothing(manifest: Manifest) -> str:
+def explain_empty_export(manifest: Manifest) -> str:
     """The note for an output without variables."""
     if manifest.declarations:
         return "no variable has a value to export; run `fw check` to see why"
     return "factorywager.toml declares no variables; run `fw add NAME` to declare one"
 
 
-def _begin_delivery(session: Session, options: Options, selection: Selection) -> Delivery | None:
+def _begin_delivery(session: Session, options: Options, selection: VariableSelection) -> DotenvDelivery | None:
     """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
     resolver, only = current.resolver(session), options.only
     manifest = resolver.manifest
     is_environment = options.format == _GITHUB or (options.format in EXPORTS and EXPORTS[options.format].unset)
     if not (manifest.dotenvs or manifest.members) or not is_environment or not options.secrets or options.json:
         return None
-    from ...project.dotenv.delivery import Delivery, Request, limit_names
+    from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
 
-    admits = limit_names(manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None)
-    request = Request(resolver.environment, session.output.warning, named=only, admits=admits, callers_first=False)
-    return Delivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
+    admits = make_name_filter(manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None)
+    request = DeliveryRequest(
+        resolver.environment, session.output.warning, named=only, admits=admits, callers_first=False
+    )
+    return DotenvDelivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
 
 
 def _resolve_declared(
-    session: Session, options: Options, selection: Selection, delivery: Delivery | None
+    session: Session, options: Options, selection: VariableSelection, delivery: DotenvDelivery | None
 ) -> dict[str, ValueOutcome]:
     """The declared values that are delivered. Protected secrets that will not be printed stay locked.
 
@@ -210,11 +216,11 @@ def _resolve_declared(
         found |= session.run(resolver.resolve_all(settings, files_first=True))
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
-    resolver.require(found if delivery is None else delivery.excuse(found))
+    resolver.require(found if delivery is None else delivery.relax_requirements(found))
     return {name: each for name, each in found.items() if each.value is not None} | locked
 
 
-def _unset(session: Session, options: Options, selection: Selection) -> tuple[dict[str, str], str, list[str]]:
+def _unset(session: Session, options: Options, selection: VariableSelection) -> tuple[dict[str, str], str, list[str]]:
     unset = EXPORTS[options.format].unset if options.format in EXPORTS else None
     if unset is None:
         shells = ", ".join(name for name, each in EXPORTS.items() if each.unset is not None)
@@ -223,28 +229,32 @@ def _unset(session: Session, options: Options, selection: Selection) -> tuple[di
         )
     names = list(selection.declared)
     if selection.settings:  # only those that still have the file's value, so never the user's own PATH
-        settings = revealed(session.run(selection.read_settings(lambda _: None, unlock=False)))
+        settings = reveal_and_wipe(session.run(selection.read_settings(lambda _: None, unlock=False)))
         names += [name for name, value in settings.items() if os.environ.get(name) == value]
     if not options.only and options.scope is None:
         from ...project.dotenv.lines import is_reference_variable
 
         names += filter(is_reference_variable, os.environ)
-    own = kept(options.format, names)
+    own = select_reserved(options.format, names)
     names = [name for name in names if name not in own]
-    return dict.fromkeys(names, ""), unset(names), [] if names or own else [nothing(current.project(session).manifest)]
+    return (
+        dict.fromkeys(names, ""),
+        unset(names),
+        [] if names or own else [explain_empty_export(current.project(session).manifest)],
+    )
 
 
 def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
     """A service reads every value as a file, also those that a command gets in its environment."""
-    from ...project.manifest.delivered import end_in_file
-    from ..systemd import drop_in
+    from ...project.manifest.delivered import get_required_newline
+    from ..systemd import build_drop_in
 
     values = {}
     for name, outcome in chosen.items():
         if outcome.value is not None:
             with outcome.value.lease() as view:
-                values[name] = bytes(view) + (end_in_file(view) if outcome.declaration.file else b"")
-    return drop_in(values, deadline)
+                values[name] = bytes(view) + (get_required_newline(view) if outcome.declaration.file else b"")
+    return build_drop_in(values, deadline)
 
 
 def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
@@ -252,7 +262,7 @@ def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -
     from ...transports.files.writing import append
     from ..exports import github
 
-    text = github.variables(values, f"fw-{os.urandom(16).hex()}")
+    text = github.format_variables(values, f"fw-{os.urandom(16).hex()}")
     if options.output is not None:
         write_output(options, text)
     elif path := os.environ.get("GITHUB_ENV"):
@@ -261,4 +271,4 @@ def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -
         raise ArgumentValueError(
             "GITHUB_ENV is not set", hint="use --format github only in a step of a GitHub Actions job"
         )
-    return github.masks({name: values[name] for name in secret})
+    return github.format_masks({name: values[name] for name in secret})

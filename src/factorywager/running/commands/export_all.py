@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...cli.results import Result
-from ...cli.spans import iso
-from ...cli.statuses import PERSON
+from ...cli.spans import format_iso
+from ...cli.statuses import EXIT_NEEDS_ATTENTION
 from ...errors import (
     AccessDeniedError,
     ArgumentValueError,
@@ -19,18 +19,18 @@ from ...errors import (
 )
 from ...model import Ref, Secret
 from ...project import current
-from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager, describe_steam_seed
+from ..exports.managers import MANAGER_FORMATS, MANAGERS, ExportedEntry, PasswordManager, describe_steam_seed
 from ..exports.seeds import find_seed
 from .export import write_output
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.commands.documents import ExportedAll
-    from ...project.inventory import Inventory, Place
+    from ...project.inventory import Inventory, ValueLocation
     from .export import Options
 
 
-class _Entry(NamedTuple):
+class _ExportCandidate(NamedTuple):
     """One entry; without a value, ``why`` tells the reason."""
 
     ref: Ref
@@ -47,57 +47,57 @@ def export_all(session: Session, options: Options) -> Result[Any]:
         ConflictError: there is a file of that name.
         NotFoundError: there is nothing to write.
     """
-    if options.format not in FORMS:
+    if options.format not in MANAGER_FORMATS:
         raise ArgumentValueError(
-            "--all requires a password manager's format", hint=f"add --format with one of: {', '.join(FORMS)}"
+            "--all requires a password manager's format", hint=f"add --format with one of: {', '.join(MANAGER_FORMATS)}"
         )
     if options.format not in MANAGERS:
         if options.output is not None:
             raise ArgumentValueError(
                 "--output cannot be used with --format pass, which writes to the pass store", hint="remove --output"
             )
-        return _to_pass(session)
+        return _export_to_pass(session)
     if options.output is None and (options.json or (sys.stdout.isatty() and not options.force)):
         raise ArgumentValueError(
             "this would print every secret in plaintext", hint="write the export to a file with --output FILE"
         )
     manager = MANAGERS[options.format]
-    kept, left = _fitting(session, manager)
-    text = manager.write(kept)
-    altered = [(Ref(each.service, each.name), how) for each in kept if (how := manager.alters(each))]
+    exportable, skipped = _split_exportable(session, manager)
+    text = manager.write(exportable)
+    altered = [(Ref(each.service, each.name), how) for each in exportable if (how := manager.alters(each))]
     if options.output is None:
-        return _report(session, None, len(kept), left, altered, text.removesuffix("\n"))
+        return _build_result(session, None, len(exportable), skipped, altered, text.removesuffix("\n"))
     write_output(options, text)
-    return _report(session, options.output, len(kept), left, altered)
+    return _build_result(session, options.output, len(exportable), skipped, altered)
 
 
-def _fitting(session: Session, manager: Manager) -> tuple[list[ExportedEntry], list[tuple[Ref, str]]]:
+def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[ExportedEntry], list[tuple[Ref, str]]]:
     """The entries that a password manager can have, and the others with the reason."""
-    kept, left = [], []
-    for ref, value, expires, unread in _entries(session):
+    exportable, skipped = [], []
+    for ref, value, expires, unread in _read_entries(session):
         if value is None:
-            left.append((ref, unread))
+            skipped.append((ref, unread))
             continue
         try:
             entry = ExportedEntry(*ref, value.reveal(), expires)
         except CorruptError:
-            left.append((ref, f"the value is binary, and {manager.title} only supports text"))
+            skipped.append((ref, f"the value is binary, and {manager.title} only supports text"))
         else:
             if why := manager.refuses(entry):
-                left.append((ref, why))
+                skipped.append((ref, why))
             else:
-                kept.append(entry)
+                exportable.append(entry)
         finally:
             value.wipe()
-    return kept, left
+    return exportable, skipped
 
 
-def _to_pass(session: Session) -> Result[Any]:
-    from ..pass_folders import PassFolders
+def _export_to_pass(session: Session) -> Result[Any]:
+    from ..pass_folders import PassExporter
 
-    folders = PassFolders()
-    done, left, altered = 0, [], []
-    for ref, value, _, unread in _entries(session):
+    folders = PassExporter()
+    done, skipped, altered = 0, [], []
+    for ref, value, _, unread in _read_entries(session):
         why: str | None = unread
         how = None
         if value is not None:
@@ -106,11 +106,11 @@ def _to_pass(session: Session) -> Result[Any]:
             written.wipe()
             value.wipe()
         if why:
-            left.append((ref, why))
+            skipped.append((ref, why))
         else:
             done += 1
             altered += [(ref, how)] if how else []
-    return _report(session, None, done, left, altered)
+    return _build_result(session, None, done, skipped, altered)
 
 
 def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
@@ -125,7 +125,7 @@ def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
     return Secret(seed.before + seed.url + seed.after), describe_steam_seed(ExportedEntry(*ref, text))
 
 
-def _entries(session: Session) -> Iterator[_Entry]:
+def _read_entries(session: Session) -> Iterator[_ExportCandidate]:
     infos = session.run(session.operations.list())
     stored, inventory = {Ref(info.service, info.name) for info in infos}, None
     try:
@@ -143,14 +143,14 @@ def _entries(session: Session) -> Iterator[_Entry]:
         found = session.run(session.operations.get_readable(service, list(own)))
         for name, info in own.items():
             if name in found.unreadable:
-                yield _Entry(Ref(service, name), None, None, found.unreadable[name].message)
+                yield _ExportCandidate(Ref(service, name), None, None, found.unreadable[name].message)
             elif name in found:
-                yield _Entry(Ref(service, name), found[name], iso(info.expires))
+                yield _ExportCandidate(Ref(service, name), found[name], format_iso(info.expires))
     if inventory is not None:
         yield from filter(None, (_read_place(session, inventory, place, stored) for place in elsewhere))
 
 
-def _is_elsewhere(place: Place, store: str) -> bool:
+def _is_elsewhere(place: ValueLocation, store: str) -> bool:
     """Whether a place keeps a secret for the project outside of this store, or may do so."""
     if place.operations is not None:
         return place.operations.name != store
@@ -158,11 +158,13 @@ def _is_elsewhere(place: Place, store: str) -> bool:
     return place.error is not None or (is_used and place.declaration.secret)
 
 
-def _read_place(session: Session, inventory: Inventory, place: Place, taken: set[Ref]) -> _Entry | None:
+def _read_place(
+    session: Session, inventory: Inventory, place: ValueLocation, taken: set[Ref]
+) -> _ExportCandidate | None:
     """One of those values, unless the store has the same.  If its name is taken, the source's name is added."""
-    ref = place.ref or Ref(place.resolver.manifest.home_of(place.variable), place.declaration.entry)
+    ref = place.ref or Ref(place.resolver.manifest.find_home_service(place.variable), place.declaration.entry)
     if place.kind == "command":
-        return _Entry(ref, None, None, f"it comes from {place.description}")
+        return _ExportCandidate(ref, None, None, f"it comes from {place.description}")
     try:
         value = session.run(inventory.read_value(place))
         if ref in taken and value == session.run(session.operations.get(ref)):
@@ -170,18 +172,20 @@ def _read_place(session: Session, inventory: Inventory, place: Place, taken: set
     except CanceledError:
         raise
     except FactoryWagerError as error:
-        return _Entry(ref, None, None, f"cannot read {place.description}: {error.message}")
+        return _ExportCandidate(ref, None, None, f"cannot read {place.description}: {error.message}")
     if ref in taken:
         ref = Ref(ref.service, f"{ref.name}.{place.kind if place.source is None else place.source.name}")
     taken.add(ref)
-    return _Entry(ref, value, iso(place.info and place.info.expires), f"it is no longer in {place.description}")
+    return _ExportCandidate(
+        ref, value, format_iso(place.info and place.info.expires), f"it is no longer in {place.description}"
+    )
 
 
-def _report(
+def _build_result(
     session: Session,
     output: str | None,
     count: int,
-    left: Sequence[tuple[Ref, str]],
+    skipped: Sequence[tuple[Ref, str]],
     altered: Sequence[tuple[Ref, str]],
     text: str | None = None,
 ) -> Result[Any]:
@@ -194,7 +198,7 @@ def _report(
         "store": session.store,
         "file": output,
         "entries": count,
-        "left": [{"service": ref.service, "name": ref.name, "why": why} for ref, why in left],
+        "left": [{"service": ref.service, "name": ref.name, "why": why} for ref, why in skipped],
         "altered": [{"service": ref.service, "name": ref.name, "why": how} for ref, how in altered],
     }
     for ref, how in altered:
@@ -202,7 +206,7 @@ def _report(
     notes = [f"exported {count} {'secret' if count == 1 else 'secrets'}"]
     if output is not None:
         notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"
-    if left:
+    if skipped:
         notes.append("not exported:")
-        notes += [f"{ref}: {why}" for ref, why in left]
-    return Result(lambda: document, text=text, note=notes, status=PERSON if left else 0)
+        notes += [f"{ref}: {why}" for ref, why in skipped]
+    return Result(lambda: document, text=text, note=notes, status=EXIT_NEEDS_ATTENTION if skipped else 0)

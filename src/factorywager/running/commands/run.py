@@ -31,9 +31,9 @@ from ...cli.options import ScopedOptions, command, flag, option, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
-from ...model.settings import BROKER_ENV, knows_broker
-from ..environment import inherited, is_filtered
-from ..execution import carry_out
+from ...model.settings import BROKER_ENV, has_broker_address
+from ..environment import may_be_filtered, read_own_environment
+from ..execution import execute_plan
 from ..plan import RunPlan, build_plan
 from ..resources import RunRequest, RunResources
 
@@ -83,7 +83,7 @@ class Options(ScopedOptions):
 
 def run(session: Session, options: Options) -> Result[None]:
     request = _read_options(options)
-    passed = dict(inherited()) if options.no_project else {}
+    passed = dict(read_own_environment()) if options.no_project else {}
     _restore_filtered(session)
     session.purpose = os.path.basename(options.command[0])
     session.allow_protected(program=options.command)
@@ -119,20 +119,20 @@ def run(session: Session, options: Options) -> Result[None]:
             plan = plan_standalone(resources, options, passed)
         else:
             plan = plan_run(resources)
-        _advise(session, plan)
-        return Result(status=carry_out(plan, resources))
+        _print_plan_warnings(session, plan)
+        return Result(status=execute_plan(plan, resources))
     finally:
         resources.close()
 
 
 def _restore_filtered(session: Session) -> None:
     """When an agent starts this command as an MCP server, get back the settings and the broker that it has removed."""
-    if knows_broker() and BROKER_ENV in os.environ:
+    if has_broker_address() and BROKER_ENV in os.environ:
         return
-    if BROKER_ENV in os.environ or is_filtered(session.parent):
+    if BROKER_ENV in os.environ or may_be_filtered(session.parent_pid):
         from ...broker.recovery import read_environment, restore_variables
 
-        if lost := restore_variables(read_environment(session.parent)):
+        if lost := restore_variables(read_environment(session.parent_pid)):
             session.output.warning(f"the agent did not pass on {', '.join(lost)}; forward it in this server's entry")
 
 
@@ -165,7 +165,7 @@ def _read_options(options: Options) -> RunRequest:
     )
 
 
-def _advise(session: Session, plan: RunPlan) -> None:
+def _print_plan_warnings(session: Session, plan: RunPlan) -> None:
     for warning in plan.warnings:
         session.output.warning(warning)
     if plan.advice or plan.mentions:
@@ -176,9 +176,9 @@ def _advise(session: Session, plan: RunPlan) -> None:
         for text in plan.advice:
             warn_once(session.output, text)
     if plan.is_empty:
-        from .run_notes import say_nothing
+        from .run_notes import warn_of_no_values
 
-        say_nothing(session.output, plan.project)
+        warn_of_no_values(session.output, plan.project)
     elif plan.overriding and any(map(os.path.lexists, (".env", ".env.local"))):
         from .run_notes import warn_of_other_values
 

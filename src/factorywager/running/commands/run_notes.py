@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...cli.output import is_new
+from ...cli.output import is_new_notice
 from ...errors import FactoryWagerError
-from ...model.settings import knows_broker
-from ...project.location import here
-from ...transports.files.reading import read_found
+from ...model.settings import has_broker_address
+from ...project.location import get_current_directory
+from ...transports.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -18,26 +18,26 @@ if TYPE_CHECKING:
     from ...project.project import Project
 
 
-def say_nothing(output: Output, project: Project | None) -> None:
+def warn_of_no_values(output: Output, project: Project | None) -> None:
     """Warn that the program gets no values, and suggest the command that fixes it.
 
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
     A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.
     """
-    text = _text(project)
-    has_file = project is None and not knows_broker() and any(map(os.path.isfile, _FILES))
-    if (is_typed() and not has_file) or is_new(f"{here()}: {text}", mark=True):
-        (output.note if knows_broker() else output.warning)(text)
+    text = _explain_no_values(project)
+    has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _FILES))
+    if (is_started_at_terminal() and not has_file) or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+        (output.note if has_broker_address() else output.warning)(text)
 
 
 _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
 
 
-def _text(project: Project | None) -> str:
-    if knows_broker():
+def _explain_no_values(project: Project | None) -> str:
+    if has_broker_address():
         return "already running under `fw run --broker`, so the command inherits its placeholders"
     got = "the command gets no secrets"
-    where = here() or "this directory"
+    where = get_current_directory() or "this directory"
     if project is not None and project.manifest.declarations:
         return f"none of the project's variables has a value in {where}, so {got}; run `fw check` to see why"
     if project is not None:
@@ -56,22 +56,22 @@ def _text(project: Project | None) -> str:
 
 def warn_once(output: Output, text: str) -> None:
     """Warn a person who types `run` each time, and a program that starts others through it once per directory."""
-    if is_typed() or is_new(f"{here()}: {text}", mark=True):
+    if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
         output.warning(text)
 
 
 def mention_once(output: Output, text: str) -> None:
     """Warn once per directory, of something that may well stay as it is."""
-    if is_new(f"{here()}: {text}", mark=True):
+    if is_new_notice(f"{get_current_directory()}: {text}", mark=True):
         output.warning(text)
 
 
-def is_typed() -> bool:
+def is_started_at_terminal() -> bool:
     """Whether a shell at a terminal has started this: it gives each command a process group (POSIX.1, `set -m`)."""
     return hasattr(os, "getpgrp") and os.getpgrp() == os.getpid() and os.isatty(2)
 
 
-_PLAIN: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-./:=@_"
+_LITERAL_BYTES: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-./:=@_"
 _FILES: Final = (".env", ".env.local")  # which programs read by themselves, and whose values they do not prefer
 
 
@@ -79,7 +79,7 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
     """Name the files of the current directory that have other values than a program is given."""
     for file in _FILES:
         try:
-            raw = read_found(file, 1 << 20)
+            raw = read_regular_file(file, 1 << 20)
         except OSError:
             continue
         if b"\nsops_mac=ENC[" in raw:
@@ -88,9 +88,9 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
         maybe = {
             name: value
             for name, value in given.items()
-            if name + b"=" in raw and not _is_plain(raw, lines, name, value)
+            if name + b"=" in raw and not _has_literal_value(raw, lines, name, value)
         }
-        names = _differing(raw, file, maybe) if maybe else []
+        names = _find_differing(raw, file, maybe) if maybe else []
         if not names:
             continue
         command = "fw import" if file == _FILES[0] else f"fw import {file}"
@@ -101,12 +101,12 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
         warn_once(output, text)
 
 
-def _is_plain(raw: bytes, lines: Collection[bytes], name: bytes, value: bytes) -> bool:
+def _has_literal_value(raw: bytes, lines: Collection[bytes], name: bytes, value: bytes) -> bool:
     """Whether a file has just this value, written in a way that needs no parser, which takes as long as a short run."""
-    return raw.count(name + b"=") == 1 and name + b"=" + value in lines and not value.translate(None, _PLAIN)
+    return raw.count(name + b"=") == 1 and name + b"=" + value in lines and not value.translate(None, _LITERAL_BYTES)
 
 
-def _differing(raw: bytes, file: str, given: Mapping[bytes, bytes]) -> list[str]:
+def _find_differing(raw: bytes, file: str, given: Mapping[bytes, bytes]) -> list[str]:
     from ...formats.classification import is_value
     from ...formats.dotenv import read_values
 

@@ -12,11 +12,11 @@ from ...broker.process import BrokerProcess
 from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
 from ...model.home import user_home
 from ...model.settings import is_behind_broker
-from ...project.location import may_have_project, started_from
+from ...project.location import may_have_project, resolve_start_directory
 from ..plan import CommandInput, RunPlan
-from ..preparation import Prepared
+from ..preparation import ChildEnvironment
 from .run_broker import BrokeredRun
-from .run_notes import is_typed
+from .run_notes import is_started_at_terminal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -48,76 +48,78 @@ class SandboxedRun(BrokeredRun):
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         if PathFinder.find_spec("h11") is None:
-            from ...model.installation import with_extra
+            from ...model.installation import format_extra_hint
 
-            raise PlatformError("--sandbox requires the `broker` extra", hint=with_extra("broker"))
+            raise PlatformError("--sandbox requires the `broker` extra", hint=format_extra_hint("broker"))
         self._session, self._options = session, options
         sender, link = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
         with sender, link:
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=link)
-            from ...broker.containment import Containment
-            from ...transports.network_sockets import MOST_DESCRIPTORS
+            from ...broker.containment import Sandbox
+            from ...transports.network_sockets import MAX_DESCRIPTORS
 
             try:
-                self._containment = Containment("--sandbox")
+                self._sandbox = Sandbox("--sandbox")
             except PlatformError:
                 self._broker.close()
                 raise
-            message, descriptors, _, _ = socket.recv_fds(self._containment.network.link, 1, MOST_DESCRIPTORS)
+            message, descriptors, _, _ = socket.recv_fds(self._sandbox.network.link, 1, MAX_DESCRIPTORS)
             socket.send_fds(sender, [message], descriptors)
             for each in descriptors:
                 os.close(each)
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
-        from ...broker.environment import through
-        from ...broker.installs.installation import find_installation
+        from ...broker.environment import build_proxy_environment
+        from ...broker.installs.installation import find_install_target
         from ...broker.installs.registries import Registries, StoredLogins
         from ...broker.installs.sandbox import InstallSandbox
 
         options, home = self._options, os.path.normpath(user_home() or "/")
-        installation = find_installation(options.command, os.environ, started_from(None), os.path.realpath(home))
-        store = _Store(self._session)
+        installation = find_install_target(
+            options.command, os.environ, resolve_start_directory(None), os.path.realpath(home)
+        )
+        store = _RegistryCredentials(self._session)
         registries = Registries(
             os.environ, home, StoredLogins(store.read_reference, store.read_login, store.read_password)
         )
-        assert self._containment is not None
-        sandbox = self._containment = InstallSandbox(self._containment)
+        assert self._sandbox is not None
+        sandbox = self._sandbox = InstallSandbox(self._sandbox)
         variables = sandbox.prepare(installation, registries, self._list_hosts())
         variables |= {name: os.environ[name] for name in options.give}
         argv = [options.command[0], *map(registries.conceal_urls, options.command[1:])]
         downloads = sandbox.describe()
         sandbox.network.wait_for_trial()
         answer = self._broker.hand_over({"downloads": downloads})
-        self._broker.leave()
-        self._authorities = sandbox.write_authorities(answer.file)
+        self._broker.detach()
+        self._ca_file = sandbox.write_ca_bundle(answer.file)
         encoded = {os.fsencode(name): os.fsencode(value) for name, value in variables.items()}
-        environment = through(encoded, answer.proxy, self._authorities, answer.replaced)
+        environment = build_proxy_environment(encoded, answer.proxy, self._ca_file, answer.replaced)
         for text in dict.fromkeys([*answer.warnings, *registries.warnings]):
             self._session.output.warning(text)
-        if is_typed():
+        if is_started_at_terminal():
             seen = " and ".join([installation.root, *installation.environments]).replace(f"{home}/", "~/")
             gets = f"no secrets except {', '.join(options.give)}" if options.give else "no secrets"
             self._session.output.note(f"{os.path.basename(argv[0])} sees only {seen}, and gets {gets}")
         for text in sandbox.notes:
             self._session.output.note(text)
-        return RunPlan(CommandInput(argv, Prepared(environment, {}, {}), ()), False, None, False, {}, (), ())
+        return RunPlan(CommandInput(argv, ChildEnvironment(environment, {}, {}), ()), False, None, False, {}, (), ())
 
     def finish(self, status: int = 0) -> None:
         super().finish(status)
         if (code := os.waitstatus_to_exitcode(status)) > 0 and code != _INTERRUPTED:
-            from ...broker.installs.differences import LIMITS
+            from ...broker.installs.differences import LIMITS_DOC
 
-            self._session.output.note(f"the command failed in the sandbox; see {LIMITS}")
+            self._session.output.note(f"the command failed in the sandbox; see {LIMITS_DOC}")
 
     def _list_hosts(self) -> Sequence[str]:
         """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""
-        if not may_have_project(started_from(None)):
+        if not may_have_project(resolve_start_directory(None)):
             return ()
-        from ...project.current import project_of
+        from ...project.current import load_project
 
         try:
-            project = project_of(self._session, self._session.settings.profiles)
+            project = load_project(self._session, self._session.settings.profiles)
         except FactoryWagerError:  # an install does not depend on it
             return ()
         if not (hosts := project.manifest.agents.get("hosts", ())):
@@ -164,7 +166,7 @@ def _check_options(options: Options) -> None:
         )
 
 
-class _Store:
+class _RegistryCredentials:
     """Reads registry credentials.  The store is opened for the first of them, and an install goes on without it."""
 
     def __init__(self, session: Session) -> None:
@@ -172,20 +174,22 @@ class _Store:
         self._has_failed = False
 
     def read_reference(self, text: str) -> str | None:
-        from ..references import references, resolved
+        from ..references import find_references, resolve_references
 
         name = b"a registry's credentials"
         found = self._read(
-            lambda: resolved(self._session.operations, references({name: os.fsencode(text)}, "your configuration"))
+            lambda: resolve_references(
+                self._session.operations, find_references({name: os.fsencode(text)}, "your configuration")
+            )
         )
         return os.fsdecode(found[name]) if found else None
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
         from ...model.ref import HELPERS
         from ...tools.helpers.lookup import look_up
-        from ...tools.helpers.question import Question
+        from ...tools.helpers.question import CredentialRequest
 
-        question = Question(tool, "get", places, None if tool == "git" else "")
+        question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
         found = self._read(lambda: look_up(self._session.operations, HELPERS, question))
         if found is None or found.value is None:
             return None

@@ -7,8 +7,8 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from .export import Export, refused
-from .quoting import lines
+from .export import ExportFormat, build_export_error
+from .quoting import join_lines
 
 _LINE_BREAK: Final = re.compile("[\n\r\0]")
 # Bytes of a line with its end, for Go's `bufio.Scanner`; kubectl drops all lines after a longer one.
@@ -25,7 +25,7 @@ def _json(values: Mapping[str, str]) -> str:
 
 def _yaml(values: Mapping[str, str]) -> str:
     """JSON's strings, which are YAML's double-quoted ones (YAML 1.2, 1.3) but for some control characters."""
-    return lines(f"{json.dumps(name)}: {_yaml_quoted(value)}" for name, value in values.items())
+    return join_lines(f"{json.dumps(name)}: {_yaml_quoted(value)}" for name, value in values.items())
 
 
 def _yaml_quoted(value: str) -> str:
@@ -38,11 +38,11 @@ def _env_file(values: Mapping[str, str]) -> str:
     for name, value in values.items():
         if _LINE_BREAK.search(value):
             hint = "pass it as a file instead: declare it with `as`, or use kubectl's `--from-file`"
-            raise refused(name, "a newline", "a Docker or kubectl env file", hint)
+            raise build_export_error(name, "a newline", "a Docker or kubectl env file", hint)
         if len(f"{name}={value}\n".encode()) > _LONGEST_LINE:
             hint = "pass it as a file instead: declare it with `as`, or use kubectl's `--from-file`"
-            raise refused(name, "a line longer than 64 KiB", "a Docker or kubectl env file", hint)
-    return lines(f"{name}={value}" for name, value in values.items())
+            raise build_export_error(name, "a line longer than 64 KiB", "a Docker or kubectl env file", hint)
+    return join_lines(f"{name}={value}" for name, value in values.items())
 
 
 def _gitlab(values: Mapping[str, str]) -> str:
@@ -52,14 +52,14 @@ def _gitlab(values: Mapping[str, str]) -> str:
     """
     for name, value in values.items():
         if _LINE_BREAK.search(value):
-            raise refused(name, "a newline", "a GitLab dotenv report", "use a file variable instead")
+            raise build_export_error(name, "a newline", "a GitLab dotenv report", "use a file variable instead")
         if value != value.strip(_SPACE):
-            raise refused(name, "leading or trailing whitespace", "a GitLab dotenv report")
-    return lines(f"{name}={value.replace('$', '$$')}" for name, value in values.items())
+            raise build_export_error(name, "leading or trailing whitespace", "a GitLab dotenv report")
+    return join_lines(f"{name}={value.replace('$', '$$')}" for name, value in values.items())
 
 
 def _tfvars(values: Mapping[str, str]) -> str:
-    return lines(f"{name} = {_hcl(name, value)}" for name, value in values.items())
+    return join_lines(f"{name} = {_hcl(name, value)}" for name, value in values.items())
 
 
 def _hcl(name: str, value: str) -> str:
@@ -70,15 +70,15 @@ def _hcl(name: str, value: str) -> str:
     from unicodedata import is_normalized
 
     if not is_normalized("NFC", value):
-        raise refused(name, "Unicode text that is not NFC-normalized", "a Terraform variables file")
+        raise build_export_error(name, "Unicode text that is not NFC-normalized", "a Terraform variables file")
     written = _NOT_HCL.sub(lambda match: _ESCAPES.get(match[0]) or f"\\u{ord(match[0]):04x}", value)
     return '"' + written.replace("${", "$${").replace("%{", "%%{") + '"'
 
 
 EXPORTS: Final = (
-    Export("json", "a JSON object", _json),
-    Export("yaml", "a YAML mapping", _yaml),
-    Export("docker", "an env file for Docker and kubectl, without quotes", _env_file),
-    Export("gitlab", "a GitLab CI dotenv report", _gitlab),
-    Export("tfvars", "a variables file for Terraform and OpenTofu", _tfvars),
+    ExportFormat("json", "a JSON object", _json),
+    ExportFormat("yaml", "a YAML mapping", _yaml),
+    ExportFormat("docker", "an env file for Docker and kubectl, without quotes", _env_file),
+    ExportFormat("gitlab", "a GitLab CI dotenv report", _gitlab),
+    ExportFormat("tfvars", "a variables file for Terraform and OpenTofu", _tfvars),
 )

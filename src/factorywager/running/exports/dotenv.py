@@ -12,35 +12,35 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from .export import Export, refused
-from .quoting import lines
+from .export import ExportFormat, build_export_error
+from .quoting import join_lines
 
 _BARE: Final = re.compile(r"[A-Za-z0-9_./:@%+,-]+")  # what every reader leaves unchanged
 _PATH: Final = re.compile(r"[A-Za-z0-9_./:@%+,\\-]+")  # and this, but for shells and systemd
 _REPLACED: Final = re.compile(r"\$\{[^}:]*(?::-[^}]*)?\}")  # by python-dotenv (its `variables.py`)
 _EXPANDED: Final = re.compile(r"\$[\w{]|\\\$", re.ASCII)  # by Next, Vite or Bun
 
-_FOR_EXPANDERS: Final = "use `--format dotenv-expand`"
-_ANYWHERE: Final = "use `fw run` to pass it unchanged"
+_USE_EXPAND_FORMAT: Final = "use `--format dotenv-expand`"
+_USE_RUN: Final = "use `fw run` to pass it unchanged"
 
 
-def _dotenv(values: Mapping[str, str]) -> str:
-    return lines(f"{name}={_quoted(name, value)}" for name, value in values.items())
+def _write_dotenv(values: Mapping[str, str]) -> str:
+    return join_lines(f"{name}={_quote_value(name, value)}" for name, value in values.items())
 
 
-def _quoted(name: str, value: str) -> str:
+def _quote_value(name: str, value: str) -> str:
     if "\r" in value or "\0" in value:
-        raise refused(name, "a carriage return", "a .env file")
+        raise build_export_error(name, "a carriage return", "a .env file")
     if _REPLACED.search(value):
-        hint = f"{_ANYWHERE}; for Next.js, Vite and Bun, {_FOR_EXPANDERS}"
-        raise refused(name, "${…}, which python-dotenv would expand", "a .env file", hint)
-    quote = _quote(value)
+        hint = f"{_USE_RUN}; for Next.js, Vite and Bun, {_USE_EXPAND_FORMAT}"
+        raise build_export_error(name, "${…}, which python-dotenv would expand", "a .env file", hint)
+    quote = _choose_quote(value)
     if quote is None:
         value, quote = value.replace("\\", "\\\\").replace("'", "\\'"), "'"
     return f"{quote}{value}{quote}"
 
 
-def _quote(value: str) -> str | None:
+def _choose_quote(value: str) -> str | None:
     r"""The quotes in which readers agree on a value: none, else single ones, else double ones.
 
     ``None`` if they need escapes; ``\'`` is python-dotenv's.
@@ -54,14 +54,14 @@ def _quote(value: str) -> str | None:
     return None if re.search(r'["\\$`\n]', value) else '"'
 
 
-def _doubt(value: str) -> str | None:
-    quote = _quote(value)
+def _find_caveat(value: str) -> str | None:
+    quote = _choose_quote(value)
     if quote is None:
-        return f"only python-dotenv will read this value correctly; {_ANYWHERE}"
+        return f"only python-dotenv will read this value correctly; {_USE_RUN}"
     if not quote and "\\" in value:
-        return f"shells and systemd will misread this value; {_ANYWHERE}"
+        return f"shells and systemd will misread this value; {_USE_RUN}"
     return (
-        f"Next.js, Vite and Bun will expand the $ in this value; for them, {_FOR_EXPANDERS}"
+        f"Next.js, Vite and Bun will expand the $ in this value; for them, {_USE_EXPAND_FORMAT}"
         if _EXPANDED.search(value)
         else None
     )
@@ -70,30 +70,30 @@ def _doubt(value: str) -> str | None:
 # --- for what expands -----------------------------------------------------------------------
 
 _UNQUOTED: Final = re.compile(r"[^\s'\"`#\ufeff](?:[^#\r\n]*[^\s#\ufeff])?")
-_BROKEN: Final = re.compile(r"\\[nr]")  # a line break, in double quotes
+_NEWLINE_ESCAPE: Final = re.compile(r"\\[nr]")  # a line break, in double quotes
 
 
-def _expanding(values: Mapping[str, str]) -> str:
-    return lines(f"{name}={_escaped(name, value)}" for name, value in values.items())
+def _write_expanding(values: Mapping[str, str]) -> str:
+    return join_lines(f"{name}={_escape_value(name, value)}" for name, value in values.items())
 
 
-def _escaped(name: str, value: str) -> str:
+def _escape_value(name: str, value: str) -> str:
     """The value in quotes that it does not contain; a backslash at its end would make the last one a character."""
     form = "a .env file for Next.js, Vite and Bun"
     if "\r" in value or "\0" in value:
-        raise refused(name, "a carriage return", form)
+        raise build_export_error(name, "a carriage return", form)
     written = value.replace("$", "\\$")
     if _BARE.fullmatch(value):
         return value
     for quote in "'`\"":
-        if quote not in value and not value.endswith("\\") and not (quote == '"' and _BROKEN.search(value)):
+        if quote not in value and not value.endswith("\\") and not (quote == '"' and _NEWLINE_ESCAPE.search(value)):
             return f"{quote}{written}{quote}"
     if not _UNQUOTED.fullmatch(value):
-        raise refused(name, "this combination of quotes and backslashes", form)
+        raise build_export_error(name, "this combination of quotes and backslashes", form)
     return written
 
 
 EXPORTS: Final = (
-    Export("dotenv", "a .env file", _dotenv, doubt=_doubt),
-    Export("dotenv-expand", "a .env file for Next.js, Vite and Bun, which expand `$NAME`", _expanding),
+    ExportFormat("dotenv", "a .env file", _write_dotenv, doubt=_find_caveat),
+    ExportFormat("dotenv-expand", "a .env file for Next.js, Vite and Bun, which expand `$NAME`", _write_expanding),
 )

@@ -10,14 +10,14 @@ from collections.abc import Callable, Iterable, Mapping
 
 from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
-from .kept_names import OF_ZSH, kept, left_out
+from .kept_names import ZSH_RESERVED, describe_reserved, select_reserved
 
 
-def _agreed(value: str) -> str | None:
+def _find_no_caveat(value: str) -> str | None:
     return None
 
 
-class Export(NamedTuple):
+class ExportFormat(NamedTuple):
     """One output format.
 
     Attributes:
@@ -32,15 +32,15 @@ class Export(NamedTuple):
     summary: str
     write: Callable[[Mapping[str, str]], str]
     unset: Callable[[Iterable[str]], str] | None = None
-    doubt: Callable[[str], str | None] = _agreed
+    doubt: Callable[[str], str | None] = _find_no_caveat
 
-    def fitting(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
+    def select_supported(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
         """The variables that a reader can have, and remarks about the others and about values in doubt."""
-        own = kept(self.name, values)
+        own = select_reserved(self.name, values)
         fit = {name: value for name, value in values.items() if name not in own}
-        remarks = [left_out(own, "the shell")] if own else []
-        if self.name == "sh" and (of_zsh := [name for name in fit if name in OF_ZSH]):
-            remarks.append(f"in zsh only: {left_out(of_zsh, 'zsh')}")
+        remarks = [describe_reserved(own, "the shell")] if own else []
+        if self.name == "sh" and (of_zsh := [name for name in fit if name in ZSH_RESERVED]):
+            remarks.append(f"in zsh only: {describe_reserved(of_zsh, 'zsh')}")
         doubts: dict[str, list[str]] = {}
         for name, value in fit.items():
             if (doubt := self.doubt(value)) is not None:
@@ -48,7 +48,7 @@ class Export(NamedTuple):
         return fit, [*remarks, *(f"{', '.join(names)}: {doubt}" for doubt, names in doubts.items())]
 
 
-def refused(variable: str, what: str, form: str, hint: str | None = None) -> ArgumentValueError:
+def build_export_error(variable: str, what: str, form: str, hint: str | None = None) -> ArgumentValueError:
     """The error for a value that a form cannot hold; it names the variable, and nothing of the value."""
     hint = hint or f"exclude it with `--except {variable}`, or use `fw run` to pass it unchanged"
     return ArgumentValueError(f"cannot export {variable}: {form} cannot contain {what}", hint=hint)

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from .export import refused
-from .quoting import lines
+from .export import build_export_error
+from .quoting import join_lines
 
 
-def masks(values: Mapping[str, str]) -> str:
+def format_masks(values: Mapping[str, str]) -> str:
     """The commands that mask these values; they are printed before anything else can be."""
-    return lines(f"::add-mask::{_data(value)}" for value in values.values() if value)
+    return join_lines(f"::add-mask::{_escape_data(value)}" for value in values.values() if value)
 
 
-def variables(values: Mapping[str, str], delimiter: str) -> str:
+def format_variables(values: Mapping[str, str], delimiter: str) -> str:
     """The text to append to the file that ``GITHUB_ENV`` names.
 
     Args:
@@ -28,7 +28,7 @@ def variables(values: Mapping[str, str], delimiter: str) -> str:
     """
     for name, value in values.items():
         if delimiter in value.split("\n"):
-            raise refused(
+            raise build_export_error(
                 name,
                 "a value that includes its random delimiter",
                 "the GITHUB_ENV file",
@@ -37,6 +37,6 @@ def variables(values: Mapping[str, str], delimiter: str) -> str:
     return "".join(f"{name}<<{delimiter}\n{value}\n{delimiter}\n" for name, value in values.items())
 
 
-def _data(value: str) -> str:
+def _escape_data(value: str) -> str:
     """The data of a workflow command (actions/toolkit, "escapeData")."""
     return value.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")

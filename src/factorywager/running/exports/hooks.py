@@ -3,7 +3,7 @@
 The shell asks the program only when something has changed: the directory, or a file that rules it.  If Ctrl-C ends the
 program then, the next prompt has it unload what belongs elsewhere, which needs no store.  The shell itself
 keeps the former value of a variable, in a variable that it does not export.  A shell that is started within the project
-does not have that variable, and gets the former value from the program (`Hook.restore`).
+does not have that variable, and gets the former value from the program (`ShellHook.restore`).
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from ...model.named_tuple import NamedTuple
-from ...model.powershell import powershell_quoted
+from ...model.powershell import quote_powershell
 from ...model.settings import HOOK_STATE
 from .powershell_hook import POWERSHELL_SCRIPT
-from .quoting import fish_quoted, lines, nushell_quoted, sh_quoted
+from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
 
 # `set -x` and `set -v` would print the values. Before bash 4.4, `set -u` rejects an empty array.
 _POSIX: Final = """\
@@ -148,7 +148,7 @@ use_factorywager() {
 """
 
 
-class Watched(NamedTuple):
+class WatchedFiles(NamedTuple):
     """The files that the shell looks at before it asks again.
 
     Attributes:
@@ -162,7 +162,7 @@ class Watched(NamedTuple):
     absent: Sequence[str]
 
 
-class Hook(NamedTuple):
+class ShellHook(NamedTuple):
     """The code for one shell.
 
     Attributes:
@@ -183,12 +183,12 @@ class Hook(NamedTuple):
     unload: Callable[[Iterable[str]], str]
     restore: Callable[[Mapping[str, str]], str]
     withdraw: Callable[[Iterable[str]], str]
-    watch: Callable[[Watched], str]
+    watch: Callable[[WatchedFiles], str]
     state: Callable[[str | None], str]
     end: str = ""
 
 
-class _Texts(NamedTuple):
+class _ShellTemplates(NamedTuple):
     """The texts of a shell whose hook evaluates them; ``%(name)s`` and the like are replaced, each value quoted.
 
     Attributes:
@@ -207,8 +207,8 @@ class _Texts(NamedTuple):
     no_state: str
 
 
-_BASH_TEXTS: Final = _Texts(
-    sh_quoted,
+_BASH_TEMPLATES: Final = _ShellTemplates(
+    quote_sh,
     " ",
     load="[[ -z ${%(name)s+x} ]] || _factorywager_before_%(name)s=$%(name)s; export %(name)s=%(value)s",
     unload="if [[ -n ${_factorywager_before_%(name)s+x} ]]; then export %(name)s=$_factorywager_before_%(name)s; "
@@ -225,13 +225,13 @@ _factorywager_absent=(%(absent)s)
 )
 
 # with `typeset -g`, as zsh warns of a function that makes a global variable (`warn_create_global`); bash 3.2 lacks it
-_ZSH_TEXTS: Final = _BASH_TEXTS._replace(
-    load=_BASH_TEXTS.load.replace("|| _factory", "|| typeset -g _factory"),
+_ZSH_TEMPLATES: Final = _BASH_TEMPLATES._replace(
+    load=_BASH_TEMPLATES.load.replace("|| _factory", "|| typeset -g _factory"),
     withdraw="[[ -z ${%(name)s+x} ]] || typeset -g +x %(name)s",
 )
 
-_FISH_TEXTS: Final = _Texts(
-    fish_quoted,
+_FISH_TEMPLATES: Final = _ShellTemplates(
+    quote_fish,
     " ",
     load="set -q %(name)s; and set -g _factorywager_before_%(name)s $%(name)s; set -gx %(name)s %(value)s",
     unload="if set -q _factorywager_before_%(name)s; set -gx %(name)s $_factorywager_before_%(name)s; "
@@ -247,8 +247,8 @@ set -g _factorywager_absent %(absent)s
     no_state="set -e %(name)s\n",
 )
 
-_POWERSHELL_TEXTS: Final = _Texts(
-    powershell_quoted,
+_POWERSHELL_TEMPLATES: Final = _ShellTemplates(
+    quote_powershell,
     ", ",
     load="if (Test-Path env:%(name)s) { $global:_factorywager_before['%(name)s'] = $env:%(name)s }; "
     "$env:%(name)s = %(value)s",
@@ -269,71 +269,73 @@ $global:_factorywager_absent = @(%(absent)s)
 )
 
 
-def _evaluated(script: str, texts: _Texts) -> Hook:
+def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
     """The hook of a shell that evaluates what the program prints."""
-    quoted = texts.quoted
+    quoted = templates.quoted
 
     def each(text: str, values: Mapping[str, str]) -> str:
-        return lines(text % {"name": name, "value": quoted(value)} for name, value in values.items())
+        return join_lines(text % {"name": name, "value": quoted(value)} for name, value in values.items())
 
     def files(paths: Sequence[str]) -> str:
-        return texts.between.join(map(quoted, paths))
+        return templates.between.join(map(quoted, paths))
 
-    return Hook(
+    return ShellHook(
         script,
         quoted,
-        load=lambda values: each(texts.load, values),
-        unload=lambda names: lines(texts.unload % {"name": name} for name in names),
-        restore=lambda values: each(texts.restore, values),
-        withdraw=lambda names: lines(texts.withdraw % {"name": name} for name in names if texts.withdraw),
+        load=lambda values: each(templates.load, values),
+        unload=lambda names: join_lines(templates.unload % {"name": name} for name in names),
+        restore=lambda values: each(templates.restore, values),
+        withdraw=lambda names: join_lines(templates.withdraw % {"name": name} for name in names if templates.withdraw),
         watch=lambda watched: (
-            texts.watch
+            templates.watch
             % {"stamp": quoted(watched.stamp), "files": files(watched.files), "absent": files(watched.absent)}
         ),
         state=lambda text: (
-            texts.no_state % {"name": HOOK_STATE}
+            templates.no_state % {"name": HOOK_STATE}
             if text is None
-            else texts.state % {"name": HOOK_STATE, "value": quoted(text)}
+            else templates.state % {"name": HOOK_STATE, "value": quoted(text)}
         ),
     )
 
 
-def _step(name: str, value: object) -> str:
+def _format_step(name: str, value: object) -> str:
     from json import dumps
 
     return dumps({name: value}) + "\n"
 
 
-HOOKS: Final[Mapping[str, Hook]] = {
-    "bash": _evaluated(_POSIX.replace("SHELL", "bash").replace("STATUS", "$status_before") + _BASH, _BASH_TEXTS),
-    "zsh": _evaluated(_POSIX.replace("SHELL", "zsh").replace("STATUS", "0") + _ZSH, _ZSH_TEXTS),
-    "fish": _evaluated(_FISH, _FISH_TEXTS),
-    "powershell": _evaluated(POWERSHELL_SCRIPT, _POWERSHELL_TEXTS),
-    "direnv": Hook(
+HOOKS: Final[Mapping[str, ShellHook]] = {
+    "bash": _build_eval_hook(
+        _POSIX.replace("SHELL", "bash").replace("STATUS", "$status_before") + _BASH, _BASH_TEMPLATES
+    ),
+    "zsh": _build_eval_hook(_POSIX.replace("SHELL", "zsh").replace("STATUS", "0") + _ZSH, _ZSH_TEMPLATES),
+    "fish": _build_eval_hook(_FISH, _FISH_TEMPLATES),
+    "powershell": _build_eval_hook(POWERSHELL_SCRIPT, _POWERSHELL_TEMPLATES),
+    "direnv": ShellHook(
         _DIRENV,
-        sh_quoted,
-        load=lambda values: lines(f"export {name}={sh_quoted(value)}" for name, value in values.items()),
+        quote_sh,
+        load=lambda values: join_lines(f"export {name}={quote_sh(value)}" for name, value in values.items()),
         unload=lambda names: "",
         restore=lambda values: "",
         withdraw=lambda names: "",
-        watch=lambda watched: lines(f"watch_file {sh_quoted(path)}" for path in (*watched.files, *watched.absent)),
+        watch=lambda watched: join_lines(f"watch_file {quote_sh(path)}" for path in (*watched.files, *watched.absent)),
         state=lambda text: "",
     ),
-    "nushell": Hook(
+    "nushell": ShellHook(
         _NUSHELL.replace("HOOK_STATE", HOOK_STATE),
-        nushell_quoted,
-        load=lambda values: _step("load", dict(values)),
-        unload=lambda names: _step("unload", list(names)),
-        restore=lambda values: _step("restore", dict(values)) if values else "",
+        quote_nushell,
+        load=lambda values: _format_step("load", dict(values)),
+        unload=lambda names: _format_step("unload", list(names)),
+        restore=lambda values: _format_step("restore", dict(values)) if values else "",
         withdraw=lambda names: "",
-        watch=lambda watched: _step("watch", watched._asdict()),
-        state=lambda text: _step("state", text or ""),
+        watch=lambda watched: _format_step("watch", watched._asdict()),
+        state=lambda text: _format_step("state", text or ""),
         end='{"done": true}\n',
     ),
 }
 
 
-def script(shell: str, program: str) -> str:
+def build_hook_script(shell: str, program: str) -> str:
     """The code for the start-up file of a shell."""
     hook = HOOKS[shell]
     return hook.script.replace("PROGRAM", hook.quoted(program))

@@ -21,7 +21,7 @@ _SHELLS: Final = _words(
     "GROUPS DIRSTACK SHELLOPTS BASHOPTS BASHPID BASH_ALIASES BASH_ARGC BASH_ARGV BASH_CMDS BASH_COMMAND BASH_LINENO "
     "BASH_SOURCE BASH_SUBSHELL BASH_VERSINFO"
 )
-OF_ZSH: Final = _words(
+ZSH_RESERVED: Final = _words(
     "GID EGID USERNAME ARGC ERRNO COLUMNS LINES TTYIDLE WATCH HISTCHARS KEYBOARD_HACK ZSH_EVAL_CONTEXT ZSH_SUBSHELL "
     "aliases argv builtins cdpath commands dirstack dis_aliases dis_builtins dis_functions dis_functions_source "
     "dis_galiases dis_patchars dis_reswords dis_saliases epochtime errnos fignore fpath funcfiletrace funcsourcetrace "
@@ -49,11 +49,11 @@ _GITHUB: Final = _words(
     "GITHUB_WORKSPACE"
 )
 
-KEPT: Final = {
+RESERVED_NAMES: Final = {
     "sh": _SHELLS,  # what only zsh keeps, the text itself passes over there
     "bash": _SHELLS,
-    "zsh": _SHELLS | OF_ZSH,
-    "direnv": _SHELLS | OF_ZSH | _FISH,  # it works in bash, and hands the result to any shell
+    "zsh": _SHELLS | ZSH_RESERVED,
+    "direnv": _SHELLS | ZSH_RESERVED | _FISH,  # it works in bash, and hands the result to any shell
     "fish": _FISH,
     "nushell": _NUSHELL,
     "github": _GITHUB,
@@ -61,26 +61,26 @@ KEPT: Final = {
 
 
 # An interactive shell or its prompt runs code from these, or writes to the file that they name.
-_OF_PROMPTS: Final = _words(
+_PROMPT_VARIABLES: Final = _words(
     "PS0 PS1 PS2 PS3 PROMPT PROMPT2 PROMPT3 PROMPT4 RPROMPT RPROMPT2 RPS1 RPS2 SPROMPT PROMPT_EOL_MARK HISTFILE "
     "HISTSIZE HISTFILESIZE SAVEHIST MAIL MAILPATH MAILCHECK TMOUT INPUTRC FCEDIT STTY TMPPREFIX MODULE_PATH "
     "PSMODULEPATH"
 )
-_OF_PROMPT_TOOLS: Final = ("_", "BASH", "ZSH", "DIRENV_", "STARSHIP_", "POSH_", "MISE_")
+_PROMPT_TOOL_PREFIXES: Final = ("_", "BASH", "ZSH", "DIRENV_", "STARSHIP_", "POSH_", "MISE_")
 
 
 def is_safe_at_prompt(name: str) -> bool:
     """Whether the hook may take this name from a dotenv file, which a pull can change without a new `fw allow`."""
-    return is_variable(name) and name not in _OF_PROMPTS and not name.startswith(_OF_PROMPT_TOOLS)
+    return is_variable(name) and name not in _PROMPT_VARIABLES and not name.startswith(_PROMPT_TOOL_PREFIXES)
 
 
-def kept(reader: str, names: Iterable[str]) -> list[str]:
+def select_reserved(reader: str, names: Iterable[str]) -> list[str]:
     """The names among these that a reader keeps for itself."""
-    own: Collection[str] = KEPT.get(reader, ())
+    own: Collection[str] = RESERVED_NAMES.get(reader, ())
     return [name for name in names if name in own or (reader == "github" and name.upper() == "NODE_OPTIONS")]
 
 
-def left_out(names: Iterable[str], who: str) -> str:
+def describe_reserved(names: Iterable[str], who: str) -> str:
     """A remark about names that are left out."""
     several = list(names)
     it, this = ("them", "these names") if len(several) > 1 else ("it", "this name")

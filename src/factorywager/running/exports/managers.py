@@ -18,9 +18,9 @@ from .seeds import ExportedSeed, find_seed
 # Bitwarden's server counts the characters of encrypted texts: 5,000 for a password and 10,000 for a note
 # (bitwarden/server, CipherLoginModel and CipherRequestModel).  These are the bytes that come to as many: AES-CBC in
 # blocks of 16, as Base64, with 72 characters beside it.
-_LONGEST_PASSWORD: Final = 3695
-_LONGEST_NOTE: Final = 7439
-_LONGEST_NAME: Final = 687
+_MAX_PASSWORD_BYTES: Final = 3695
+_MAX_NOTE_BYTES: Final = 7439
+_MAX_NAME_BYTES: Final = 687
 
 _NOT_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")  # XML 1.0, section 2.2
 
@@ -43,7 +43,7 @@ class ExportedEntry(NamedTuple):
         return (self.value, None, "") if seed is None else (seed.password, seed, seed.notes)
 
 
-class Manager(NamedTuple):
+class PasswordManager(NamedTuple):
     """A password manager's import format.
 
     Attributes:
@@ -61,23 +61,23 @@ class Manager(NamedTuple):
     alters: Callable[[ExportedEntry], str | None]
 
 
-def _services(entries: Sequence[ExportedEntry]) -> Mapping[str, list[ExportedEntry]]:
+def _group_by_service(entries: Sequence[ExportedEntry]) -> Mapping[str, list[ExportedEntry]]:
     found: dict[str, list[ExportedEntry]] = {}
     for entry in entries:
         found.setdefault(entry.service, []).append(entry)
     return found
 
 
-def _bitwarden(entries: Sequence[ExportedEntry]) -> str:
+def _write_bitwarden(entries: Sequence[ExportedEntry]) -> str:
     """Logins in a folder for each service; a value that is too long for a password becomes a note."""
     from uuid import uuid4
 
-    folders = {service: str(uuid4()) for service in _services(entries)}
+    folders = {service: str(uuid4()) for service in _group_by_service(entries)}
     items = []
     for entry in entries:
         item = {"folderId": folders[entry.service], "name": entry.name, "favorite": False, "collectionIds": None}
         password, seed, notes = entry.split_fields()
-        if len(password.encode()) <= _LONGEST_PASSWORD:
+        if len(password.encode()) <= _MAX_PASSWORD_BYTES:
             totp = None if seed is None else f"steam://{seed.codes.setup_key}" if seed.codes.steam else seed.url
             login: dict[str, Any] = {"uris": [], "username": None, "password": password or None, "totp": totp}
             items.append(item | {"type": 1, "notes": _add_expiry(notes, entry) or None, "login": login})
@@ -87,14 +87,14 @@ def _bitwarden(entries: Sequence[ExportedEntry]) -> str:
     return json.dumps({"encrypted": False, "folders": named, "items": items}, indent=2, ensure_ascii=False) + "\n"
 
 
-def _not_in_bitwarden(entry: ExportedEntry) -> str | None:
-    if len(entry.value.encode()) > _LONGEST_NOTE:
-        return f"the value exceeds Bitwarden's limit of {_LONGEST_NOTE:,} bytes"
-    return "the name is too long for Bitwarden" if len(entry.name.encode()) > _LONGEST_NAME else None
+def _check_bitwarden_limits(entry: ExportedEntry) -> str | None:
+    if len(entry.value.encode()) > _MAX_NOTE_BYTES:
+        return f"the value exceeds Bitwarden's limit of {_MAX_NOTE_BYTES:,} bytes"
+    return "the name is too long for Bitwarden" if len(entry.name.encode()) > _MAX_NAME_BYTES else None
 
 
-def _altered_by_bitwarden(entry: ExportedEntry) -> str | None:
-    is_long = len(entry.split_fields()[0].encode()) > _LONGEST_PASSWORD
+def _describe_bitwarden_change(entry: ExportedEntry) -> str | None:
+    is_long = len(entry.split_fields()[0].encode()) > _MAX_PASSWORD_BYTES
     return "too long for a Bitwarden password, so it becomes a secure note" if is_long else None
 
 
@@ -105,7 +105,7 @@ def describe_steam_seed(entry: ExportedEntry) -> str | None:
     return "a Steam seed, whose codes only work if the program supports Steam Guard" if is_steam else None
 
 
-def _onepassword(entries: Sequence[ExportedEntry]) -> str:
+def _write_onepassword(entries: Sequence[ExportedEntry]) -> str:
     """A table of logins, whose columns the importer finds by their names."""
     import csv
     from io import StringIO
@@ -120,40 +120,40 @@ def _onepassword(entries: Sequence[ExportedEntry]) -> str:
     return text.getvalue()
 
 
-def _keepass(entries: Sequence[ExportedEntry]) -> str:
+def _write_keepass(entries: Sequence[ExportedEntry]) -> str:
     """KeePass 2's XML, which `keepassxc-cli import` makes a database of."""
     lines = ['<?xml version="1.0" encoding="UTF-8"?>', "<KeePassFile><Root><Group><Name>factorywager</Name>"]
-    for service, own in _services(entries).items():
-        lines.append(f"<Group><Name>{_xml(service)}</Name>")
+    for service, own in _group_by_service(entries).items():
+        lines.append(f"<Group><Name>{_escape_xml(service)}</Name>")
         for entry in own:
             expiry = "" if entry.expires is None else f"<ExpiryTime>{entry.expires}</ExpiryTime><Expires>True</Expires>"
             password, seed, notes = entry.split_fields()
             fields = {"Password": password, "Notes": notes, "otp": "" if seed is None else seed.url}
             protected = "".join(
-                f'<String><Key>{key}</Key><Value ProtectInMemory="True">{_xml(value)}</Value></String>'
+                f'<String><Key>{key}</Key><Value ProtectInMemory="True">{_escape_xml(value)}</Value></String>'
                 for key, value in fields.items()
                 if value
             )
             lines.append(
                 f"<Entry><Times>{expiry}</Times>"
-                f"<String><Key>Title</Key><Value>{_xml(entry.name)}</Value></String>{protected}</Entry>"
+                f"<String><Key>Title</Key><Value>{_escape_xml(entry.name)}</Value></String>{protected}</Entry>"
             )
         lines.append("</Group>")
     return "\n".join([*lines, "</Group></Root></KeePassFile>", ""])
 
 
-def _not_in_xml(entry: ExportedEntry) -> str | None:
+def _check_xml_characters(entry: ExportedEntry) -> str | None:
     has_one = any(_NOT_XML.search(text) for text in (entry.service, entry.name, entry.value))
     return "contains control characters, which XML does not allow" if has_one else None
 
 
-def _altered_by_keepass(entry: ExportedEntry) -> str | None:
+def _describe_keepass_change(entry: ExportedEntry) -> str | None:
     if has_placeholder(entry.value):
         return "contains a KeePass placeholder such as {TITLE}, which KeePass replaces when it shows or copies it"
     return None
 
 
-def _xml(text: str) -> str:
+def _escape_xml(text: str) -> str:
     from html import escape
 
     return escape(text, quote=False).replace("\r", "&#13;")
@@ -163,13 +163,15 @@ def _add_expiry(notes: str, entry: ExportedEntry) -> str:
     return notes if entry.expires is None else f"{notes}\nexpires {entry.expires}".removeprefix("\n")
 
 
-MANAGERS: Final[Mapping[str, Manager]] = MappingProxyType(
+MANAGERS: Final[Mapping[str, PasswordManager]] = MappingProxyType(
     {
-        "bitwarden": Manager("Bitwarden", ".json", _bitwarden, _not_in_bitwarden, _altered_by_bitwarden),
-        "1password": Manager("1Password", ".csv", _onepassword, lambda entry: None, describe_steam_seed),
-        "keepass": Manager("KeePass", ".xml", _keepass, _not_in_xml, _altered_by_keepass),
+        "bitwarden": PasswordManager(
+            "Bitwarden", ".json", _write_bitwarden, _check_bitwarden_limits, _describe_bitwarden_change
+        ),
+        "1password": PasswordManager("1Password", ".csv", _write_onepassword, lambda entry: None, describe_steam_seed),
+        "keepass": PasswordManager("KeePass", ".xml", _write_keepass, _check_xml_characters, _describe_keepass_change),
     }
 )
 
-FORMS: Final = (*MANAGERS, "pass")
+MANAGER_FORMATS: Final = (*MANAGERS, "pass")
 """With `pass`, which has no file to import: `running.pass_folders` has it store each entry."""

@@ -6,22 +6,22 @@ import re
 from collections.abc import Iterable
 
 
-def lines(each: Iterable[str]) -> str:
+def join_lines(each: Iterable[str]) -> str:
     """Lines, each with its end."""
     return "".join(f"{line}\n" for line in each)
 
 
-def sh_quoted(value: str) -> str:
+def quote_sh(value: str) -> str:
     """A value in single quotes, in which POSIX.1 (2.2.2) has no escape."""
     return "'" + value.replace("'", "'\\''") + "'"
 
 
-def fish_quoted(value: str) -> str:
+def quote_fish(value: str) -> str:
     """A value in fish's single quotes, in which a backslash escapes itself and the quote (fish-language, "Quotes")."""
     return "'" + value.replace("\\", "\\\\").replace("'", "\\'") + "'"
 
 
-def nushell_quoted(value: str) -> str:
+def quote_nushell(value: str) -> str:
     """A raw string, whose marks are longer than any in the value (Nushell book, "Working with strings")."""
     marks = "#" * (1 + max((len(match[1]) for match in re.finditer("'(#*)", value)), default=0))
     return f"r{marks}'{value}'{marks}"

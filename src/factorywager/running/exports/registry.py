@@ -7,8 +7,8 @@ from types import MappingProxyType
 from typing import Final
 
 from . import documents, dotenv, logins, shells
-from .export import Export
+from .export import ExportFormat
 
-EXPORTS: Final[Mapping[str, Export]] = MappingProxyType(
+EXPORTS: Final[Mapping[str, ExportFormat]] = MappingProxyType(
     {export.name: export for export in (*shells.EXPORTS, *dotenv.EXPORTS, *documents.EXPORTS, *logins.EXPORTS)}
 )

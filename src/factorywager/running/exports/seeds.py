@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from ...errors import CorruptError
-from ...formats.one_time import SHORTEST_SEED, OneTimeCodes, find_seed_line, split_url
+from ...formats.one_time import MIN_SEED_LENGTH, OneTimeCodes, find_seed_line, split_url
 from ...model.named_tuple import NamedTuple
 
 # A setup key alone looks like a password, so the secret's name must say what it is.
@@ -55,10 +55,10 @@ def find_seed(name: str, value: str) -> ExportedSeed | None:
     except CorruptError:
         return None
     if line is None:
-        return ExportedSeed(codes, codes.write_url("", name)) if len(codes.secret) >= SHORTEST_SEED else None
+        return ExportedSeed(codes, codes.write_url("", name)) if len(codes.secret) >= MIN_SEED_LENGTH else None
     url = (line["url"] or "").strip()
     if not url.lower().startswith("otpauth:"):
-        if len(codes.secret) < SHORTEST_SEED:  # such as `totp: none`
+        if len(codes.secret) < MIN_SEED_LENGTH:  # such as `totp: none`
             return None
         url = codes.write_url("", name)
     elif codes.steam or not _PORTABLE.fullmatch(url):

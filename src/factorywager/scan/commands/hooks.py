@@ -11,8 +11,8 @@ from ...cli.results import Result
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.plurals import format_count
-from ...transports.files.descriptor import Failures, read_into
-from ...transports.files.reading import FileKind, reading_named
+from ...transports.files.descriptor import FileErrors, read_into
+from ...transports.files.reading import FileKind, read_user_file_flow
 from .. import git_changes, hook
 from ..document import describe_places
 from .report import state_outcome, warn_of_unsearched
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
-    from ..scan import Report
+    from ..scan import ScanReport
     from .scan import Options
 
 # Options that a hook gets, beside --baseline.
-KEPT: Final = (
+FORWARDED_OPTIONS: Final = (
     "store",
     "service",
     "profile",
@@ -39,16 +39,16 @@ KEPT: Final = (
     "no_fwignore",
 )
 
-_LONGEST: Final = 16 << 20  # bytes of a message, or of a list of refs
+_MAX_INPUT_SIZE: Final = 16 << 20  # bytes of a message, or of a list of refs
 _HINT: Final = "pass the commit message file, as git does for a commit-msg hook"
-_MESSAGE: Final = FileKind("a commit message", _LONGEST, Failures(hints={NotFoundError: _HINT}), _HINT)
+_MESSAGE: Final = FileKind("a commit message", _MAX_INPUT_SIZE, FileErrors(hints={NotFoundError: _HINT}), _HINT)
 
 
 def install(session: Session, options: Options) -> Result[Any]:
-    """Write the hooks, with the options of `KEPT` that were chosen beside ``--install-hook``."""
+    """Write the hooks, with the options of `FORWARDED_OPTIONS` that were chosen beside ``--install-hook``."""
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
-    promise = options.done("installed", "install")
+    promise = options.tense("installed", "install")
     notes = [f"{promise} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}"]
     notes += [f"{path}: another hook exists and was not changed; {hint}" for path, hint in done.left]
     if done.shared is not None:
@@ -57,11 +57,11 @@ def install(session: Session, options: Options) -> Result[Any]:
 
 
 def _arguments(options: Options) -> list[str]:
-    baseline = [] if options.baseline is None else [f"--baseline={_from_the_top(options.baseline)}"]
-    return [*options.spelled(KEPT), *baseline]
+    baseline = [] if options.baseline is None else [f"--baseline={_relative_to_work_tree(options.baseline)}"]
+    return [*options.to_arguments(FORWARDED_OPTIONS), *baseline]
 
 
-def _from_the_top(path: str) -> str:
+def _relative_to_work_tree(path: str) -> str:
     """A path that holds in every work tree: from its top, where git runs hooks, if the file is in it."""
     absolute = Path(path).absolute()
     for top in absolute.parents:
@@ -70,7 +70,7 @@ def _from_the_top(path: str) -> str:
     return str(absolute)
 
 
-def stage_of(session: Session, options: Options) -> git_changes.Stage | None:
+def read_stage(session: Session, options: Options) -> git_changes.GitChanges | None:
     """The changes that the hook searches; ``None`` for staged files.
 
     Raises:
@@ -83,36 +83,36 @@ def stage_of(session: Session, options: Options) -> git_changes.Stage | None:
         deadline = Deadline(options.timeout)
         path = options.paths[0]
         raw = session.run(_read(path, deadline))
-        return git_changes.Message(raw)
+        return git_changes.CommitMessage(raw)
     if options.hook == "pre-push":
-        return _push(options.paths, Deadline(options.timeout))
+        return _read_push(options.paths, Deadline(options.timeout))
     return None
 
 
 def _read(path: str, deadline: Deadline) -> Any:
-    return (yield from reading_named(path, _MESSAGE, deadline)).raw
+    return (yield from read_user_file_flow(path, _MESSAGE, deadline)).raw
 
 
-def _push(paths: Sequence[str], deadline: Deadline) -> git_changes.Push:
+def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedObjects:
     """The push as git describes it, or as pre-commit does, which keeps standard input (pre-commit.com, "pre-push")."""
     if "PRE_COMMIT" in os.environ:
         there, wanted = (os.environ.get(f"PRE_COMMIT_{name}_REF", "") for name in ("FROM", "TO"))
         remote = os.environ.get("PRE_COMMIT_REMOTE_NAME", "")
-        return git_changes.Push(remote, [wanted or "HEAD"], [there] if there else [])
+        return git_changes.PushedObjects(remote, [wanted or "HEAD"], [there] if there else [])
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     while not sys.stdin.isatty() and (size := read_into(0, chunk, deadline)) != 0:
-        if size is None or len(raw) > _LONGEST:
+        if size is None or len(raw) > _MAX_INPUT_SIZE:
             raise ArgumentValueError(
                 "standard input was not closed",
                 hint="pass the list of pushed refs on standard input, as git does (see githooks(5))",
             )
         raw += chunk[:size]
     if not raw.strip():  # nothing new is pushed, or another command of the hook has read the list
-        return git_changes.Push(paths[0] if paths else "", ["HEAD"])
-    return git_changes.pushed(paths[0] if paths else "", raw.decode("utf-8", "surrogateescape"))
+        return git_changes.PushedObjects(paths[0] if paths else "", ["HEAD"])
+    return git_changes.parse_pre_push(paths[0] if paths else "", raw.decode("utf-8", "surrogateescape"))
 
 
-def summary(session: Session, report: Report) -> str | None:
+def summarize(session: Session, report: ScanReport) -> str | None:
     """One line, since it is printed before every commit."""
     warn_of_unsearched(session, report)
     if report.searched and report.has_no_secrets:

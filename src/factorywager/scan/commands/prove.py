@@ -17,22 +17,22 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from ... import __version__
 from ...cli.options import flag, option
-from ...cli.output import BOLD, STDOUT, fitted, painted, shown
+from ...cli.output import BOLD, STDOUT, colorize, escape_text, fit_line
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.statuses import FOUND, UNSEARCHED
+from ...cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError
 from ...ledger import signing
 from .. import page, proof, sealing
 from ..page import PageLine
-from .scan import ScopeOptions, scope
+from .scan import ScopeOptions, build_scope
 from .sources import open_main_store
 
 if TYPE_CHECKING:
     from .documents import Proof
 
-_HEADS: Final = ("title", "head")
+_HEADING_KINDS: Final = ("title", "head")
 
 
 class Options(ScopeOptions):
@@ -72,38 +72,38 @@ def run(session: Session, options: Options) -> Result[Proof]:
     if options.key is not None:
         raise ArgumentValueError("--key requires --verify")
     seals = options.html or options.json
-    notes = _rehearsed(session, options) if options.dry_run else []
-    report = proof.prove if seals and not options.dry_run else proof.review
-    with line.of_a_scan(session.output) as on_progress:
-        wanted = scope(session, options)._replace(fwignore=options.fwignore)
-        made = session.run(report(session.once(open_main_store), wanted, __version__, on_progress))
+    notes = _dry_run_notes(session, options) if options.dry_run else []
+    report = proof.prove if seals and not options.dry_run else proof.build_unsealed_report
+    with line.make_scan_progress(session.output) as on_progress:
+        wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
+        made = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
     text: str | None = None
     if options.html and not options.dry_run:
-        text = session.run(sealing.sealed_page(session.once(open_main_store), made, shown))
+        text = session.run(sealing.seal_page(session.get_cached(open_main_store), made, escape_text))
     elif not options.json:
-        text = _text(session, made)
+        text = _render_text(session, made)
     document = {**made, **{name: made.get(name) for name in ("signer", "seal", "signature")}}
-    return Result(lambda: cast("Proof", document), text=text, note=notes, status=_status(made))
+    return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(made))
 
 
-def _rehearsed(session: Session, options: Options) -> list[str]:
+def _dry_run_notes(session: Session, options: Options) -> list[str]:
     """The notes of a dry run, which prints text in place of a page, and no seal."""
     if not (options.html or options.json):
         return ["--dry-run has no effect: a text report changes nothing"]
-    there = session.run(proof.rehearse(session.once(open_main_store)))
+    there = session.run(proof.check_sealing(session.get_cached(open_main_store)))
     keys = "the store's keys" if there else "new keys that would be saved in the store"
     return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
 
 
-def _status(made: dict[str, Any]) -> int:
+def _exit_status(made: dict[str, Any]) -> int:
     if made["scan"]["found"]:
-        return FOUND
-    return 0 if made["clean"] and "Inconclusive" not in page.verdict(made) else UNSEARCHED
+        return EXIT_FOUND
+    return 0 if made["clean"] and "Inconclusive" not in page.verdict(made) else EXIT_UNSEARCHED
 
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:
-    options.alone("--public-key")
-    signer = session.run(signing.obtain(session.once(open_main_store)))
+    options.reject_other_options("--public-key")
+    signer = session.run(signing.obtain(session.get_cached(open_main_store)))
     try:
         key = signer.public
     finally:
@@ -114,18 +114,18 @@ def _public_key(session: Session, options: Options) -> Result[Proof]:
 
 
 def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
-    options.alone("--verify", besides=["key"])
+    options.reject_other_options("--verify", besides=["key"])
     sealed = session.run(sealing.read(path))
     if options.key is None:
-        session.run(sealing.verify(session.once(open_main_store), sealed))
+        session.run(sealing.verify(session.get_cached(open_main_store), sealed))
         matches = "valid signature" if sealed.report is None else "valid seal"
     else:
-        key = session.run(signing.read_public(options.key))
+        key = session.run(signing.read_public_key(options.key))
         sealing.verify_with(key, sealed)
         matches = f"valid signature from key {key.id}"
     note = f"{matches}: {sealed.title[:1].lower()}{sealed.title[1:]}"
     report = sealed.report
-    if sealed.is_page_open:
+    if sealed.is_page_unsealed:
         session.output.warning(
             "this page is from version 1.3, which sealed only the embedded report, not the visible text; add --json "
             "to print the verified report"
@@ -133,10 +133,10 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     return Result(None if report is None else lambda: cast("Proof", report), note=note)
 
 
-def _text(session: Session, made: dict[str, Any]) -> str:
+def _render_text(session: Session, made: dict[str, Any]) -> str:
     """The page as text, signed if the store has a key for it."""
-    lines = [PageLine(each.kind, (shown("".join(each.parts)),)) for each in page.lines(made)]
-    signed = session.run(sealing.signed_text(session.once(open_main_store), "\n".join(map(_indented, lines))))
+    lines = [PageLine(each.kind, (escape_text("".join(each.parts)),)) for each in page.lines(made)]
+    signed = session.run(sealing.sign_text(session.get_cached(open_main_store), "\n".join(map(_indent_line, lines))))
     if signed is None:
         lines.append(
             PageLine(
@@ -148,13 +148,13 @@ def _text(session: Session, made: dict[str, Any]) -> str:
             )
         )
     if signed is None or os.isatty(1):  # in a file, colours would be bytes that were not signed
-        written = ((each.kind, _indented(each)) for each in lines)
+        written = ((each.kind, _indent_line(each)) for each in lines)
         if signed is None:  # the lines of a signed text stay whole, so that it can be copied
-            written = ((kind, fitted(each, 4, STDOUT)) for kind, each in written)
-        text = (painted(each, BOLD) if kind in _HEADS else each for kind, each in written)
+            written = ((kind, fit_line(each, 4, STDOUT)) for kind, each in written)
+        text = (colorize(each, BOLD) if kind in _HEADING_KINDS else each for kind, each in written)
         return "\n".join([*text, *([] if signed is None else [signed.rpartition("\n")[2]])])
     return signed
 
 
-def _indented(line: PageLine) -> str:
-    return ("" if line.kind in _HEADS else "  - " if line.kind == "item" else "  ") + line.parts[0]
+def _indent_line(line: PageLine) -> str:
+    return ("" if line.kind in _HEADING_KINDS else "  - " if line.kind == "item" else "  ") + line.parts[0]

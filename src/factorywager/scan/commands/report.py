@@ -10,18 +10,18 @@ from ...entries.labels import label_secret
 from ...model.plurals import format_count
 from ...model.settings import FORWARDED
 from ...model.shell import quote_argument
-from ...project.naming import find_manifest, words
+from ...project.naming import find_manifest, format_command_argument
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
-from ..document import coverage, describe_places, describe_reason, stated
+from ..document import append_gaps, coverage, describe_places, describe_reason
 from ..exposure import Exposure
-from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, Skipped
+from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
 from ..stored_values import (
     CONFIGURATION_ONLY,
     FORGOTTEN,
     FROM_COMMAND,
+    MIN_VALUE_LENGTH,
     ORDINARY,
     PROTECTED,
-    SHORTEST,
     TOO_SHORT,
     UNREADABLE,
     SkippedEntry,
@@ -31,36 +31,36 @@ from .sources import open_main_store
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...model import Ref
-    from ..scan import Report
+    from ..scan import ScanReport
 
-_MOST_NAMED: Final = 10  # entries in one note
-_MOST_GAPS: Final = 3  # skipped paths that are named without --verbose
+_MAX_NAMED: Final = 10  # entries in one note
+_MAX_GAPS: Final = 3  # skipped paths that are named without --verbose
 
 _READERS: Final = {Exposure.PUSHED: "pushed", Exposure.USERS: "all users"}
 
 
-def table_of(session: Session, report: Report) -> Table:
+def build_findings_table(session: Session, report: ScanReport) -> Table:
     """The copies, and who can read each."""
     heads = ["WHERE", "KIND", "EXPOSURE", "SECRET", "FINGERPRINT"]
     return Table(heads, [_row(session, report, finding) for finding in report.findings], ("FINGERPRINT",))
 
 
-def _row(session: Session, report: Report, finding: Finding) -> list[str]:
+def _row(session: Session, report: ScanReport, finding: Finding) -> list[str]:
     where = finding.target.path if finding.line is None else f"{finding.target.path}:{finding.line}"
     commit = f" ({finding.commits[0][:12]})" if finding.commits else ""
     more = f" (and {finding.more} more)" if finding.more else ""
-    secrets = _entries(session, report, finding) or "-"
-    return [where + commit + more, finding.kind, exposure_of(finding), secrets, finding.fingerprint]
+    secrets = _label_entries(session, report, finding) or "-"
+    return [where + commit + more, finding.kind, describe_exposure(finding), secrets, finding.fingerprint]
 
 
-def exposure_of(finding: Finding) -> str:
+def describe_exposure(finding: Finding) -> str:
     """The kind of place, and who can read it besides the owner."""
     place = finding.target.place
     readers = "" if finding.exposure is None else _READERS.get(Exposure(finding.exposure), "")
     return ", ".join(filter(None, (place, readers)))
 
 
-def _label_entry(session: Session, report: Report, ref: Ref, member: str = "") -> str:
+def _label_entry(session: Session, report: ScanReport, ref: Ref, member: str = "") -> str:
     """Like `label_secret`, but also for the other profiles and projects that were searched."""
     label = label_secret(session, ref)
     if label == str(ref) and ref in report.variables:
@@ -68,13 +68,13 @@ def _label_entry(session: Session, report: Report, ref: Ref, member: str = "") -
     return f"{label} · {member}" if member else label
 
 
-def _entries(session: Session, report: Report, finding: Finding) -> str:
+def _label_entries(session: Session, report: ScanReport, finding: Finding) -> str:
     named = ", ".join(_label_entry(session, report, ref, member) for ref, member, _ in finding.list_entries())
     old = "revoked value" if finding.is_revoked else "previous version"
     return named + f" ({old})" * finding.is_replaced
 
 
-def summarize_scan(session: Session, report: Report, *, is_partial: bool, verbose: bool) -> str:
+def summarize_scan(session: Session, report: ScanReport, *, is_partial: bool, verbose: bool) -> str:
     """The result in one line, which counts everything that was not searched."""
     searched = f"searched {describe_places(report.searched)}"
     gaps = ", ".join(count_gaps(report))
@@ -86,14 +86,14 @@ def summarize_scan(session: Session, report: Report, *, is_partial: bool, verbos
     return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
 
 
-def _count_foreign(session: Session, report: Report) -> str:
+def _count_foreign(session: Session, report: ScanReport) -> str:
     """Why the summary counts more secrets than the project has; empty if it does not."""
     manifest = None if report.findings else find_manifest(session)
     foreign = 0 if manifest is None else sum(ref.service not in manifest.services for ref in report.searched_for)
     return f"includes {format_count(foreign, 'secret')} from outside this project" if foreign else ""
 
 
-def state_outcome(report: Report, *, is_partial: bool = False) -> str:
+def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
     """What was found, without what was searched."""
     copies = sum(1 + each.more for each in report.findings if each.refs)
     unknown = sum(1 + each.more for each in report.findings if not each.refs)
@@ -110,7 +110,7 @@ def state_outcome(report: Report, *, is_partial: bool = False) -> str:
     return f"No {new}plaintext copies{secrets} found{', but the scan is incomplete' if is_partial else ''}"
 
 
-def count_gaps(report: Report) -> Iterator[str]:
+def count_gaps(report: ScanReport) -> Iterator[str]:
     """The numbers of paths and secrets that were not searched, whatever the reason."""
     if report.skipped:
         yield f"{format_count(len(report.skipped), 'path')} skipped"
@@ -124,7 +124,9 @@ def count_gaps(report: Report) -> Iterator[str]:
         yield "some previous versions skipped"
 
 
-def notes_of(session: Session, report: Report, *, verbose: bool = False, is_accepted: bool = False) -> Iterator[str]:
+def list_notes(
+    session: Session, report: ScanReport, *, verbose: bool = False, is_accepted: bool = False
+) -> Iterator[str]:
     """What to do about the findings, unless they go into a baseline, and what was not searched."""
     advice = list(_advise(session, report))
     if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
@@ -138,22 +140,22 @@ def notes_of(session: Session, report: Report, *, verbose: bool = False, is_acce
         yield from _list_details(session, report, skipped)
         return
     gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
-    yield from map(_describe_skipped, gaps[:_MOST_GAPS])
+    yield from map(_describe_skipped, gaps[:_MAX_GAPS])
     if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
-        more = f" and {len(blocked) - _MOST_NAMED:,} more" * (len(blocked) > _MOST_NAMED)
-        yield f"not searched: {', '.join(blocked[:_MOST_NAMED])}{more} ({BLOCKED_BY_MACOS})"
+        more = f" and {len(blocked) - _MAX_NAMED:,} more" * (len(blocked) > _MAX_NAMED)
+        yield f"not searched: {', '.join(blocked[:_MAX_NAMED])}{more} ({BLOCKED_BY_MACOS})"
 
 
-def warn_of_unsearched(session: Session, report: Report) -> None:
+def warn_of_unsearched(session: Session, report: ScanReport) -> None:
     for each in report.unsearched:
         session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
 
 
-def _advise(session: Session, report: Report) -> Iterator[str]:
+def _advise(session: Session, report: ScanReport) -> Iterator[str]:
     seen: set[tuple[Ref, str]] = set()
     replaced: set[tuple[Ref, str]] = set()
     ends: set[tuple[str, str]] = set()
-    main = session.once(open_main_store).name if report.findings and session.store == FORWARDED else ""
+    main = session.get_cached(open_main_store).name if report.findings and session.store == FORWARDED else ""
     for finding in report.findings:
         entries = [(ref, source or main) for ref, _, source in finding.list_entries()]
         if finding.is_replaced:
@@ -161,14 +163,14 @@ def _advise(session: Session, report: Report) -> Iterator[str]:
             continue
         seen.update(entries if finding.target.place in SEEN_BY_OTHERS else ())
         if finding.revoke is not None:
-            ends.add((_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
-    for ref, source in sorted(seen)[:_MOST_NAMED]:
+            ends.add((_label_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
+    for ref, source in sorted(seen)[:_MAX_NAMED]:
         step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
         step = step or f"run `fw rotate {_format_entry(session, ref, source)} --leaked` to replace it"
         yield f"{_label_entry(session, report, ref)} may have leaked; {step}"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
-    for ref, source in sorted(replaced)[:_MOST_NAMED]:
+    for ref, source in sorted(replaced)[:_MAX_NAMED]:
         step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
         step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
         yield f"a previous version of {_label_entry(session, report, ref)} may still be valid; {step}"
@@ -177,15 +179,17 @@ def _advise(session: Session, report: Report) -> Iterator[str]:
 def _format_entry(session: Session, ref: Ref, source: str) -> str:
     """Return the arguments that select an entry from the current directory."""
     if not source:
-        return words(session, ref)
-    return f"{words(session, ref).removesuffix(session.store_option)} --store {quote_argument(source)}"
+        return format_command_argument(session, ref)
+    return (
+        f"{format_command_argument(session, ref).removesuffix(session.store_option)} --store {quote_argument(source)}"
+    )
 
 
-def _describe_skipped(skipped: Skipped) -> str:
+def _describe_skipped(skipped: SkippedPath) -> str:
     return f"skipped {skipped.path}: {describe_reason(skipped.why)}"
 
 
-def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) -> Iterator[str]:
+def _list_details(session: Session, report: ScanReport, skipped: Sequence[SkippedPath]) -> Iterator[str]:
     """Everything that the summary only counts."""
     yield from map(_describe_skipped, skipped)
     for by, files, directories in report.excluded:
@@ -203,13 +207,15 @@ def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) 
     yield f"searched {report.bytes / 1e6:,.1f} MB for {format_count(report.values, 'value')} in {report.seconds:.1f} s"
 
 
-def result_of(report: Report) -> str:
+def describe_result(report: ScanReport) -> str:
     """The result with the reasons for every gap, for output that has no ``--verbose``."""
     accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
-    return stated(f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report))
+    return append_gaps(
+        f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report)
+    )
 
 
-def _warn_of_secrets(session: Session, report: Report) -> None:
+def _warn_of_secrets(session: Session, report: ScanReport) -> None:
     """Warn of the secrets that cannot be searched for."""
     by_reason: dict[str, list[SkippedEntry]] = {}
     for left in report.left_out:
@@ -217,10 +223,11 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
         names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
-        named = ", ".join(names[:_MOST_NAMED]) + f" and {len(names) - _MOST_NAMED:,} more" * (len(names) > _MOST_NAMED)
+        named = ", ".join(names[:_MAX_NAMED]) + f" and {len(names) - _MAX_NAMED:,} more" * (len(names) > _MAX_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
-                f"did not search for {named}: values shorter than {SHORTEST} characters match too much by chance"
+                f"did not search for {named}: values shorter than {MIN_VALUE_LENGTH} characters match too "
+                "much by chance"
             )
         elif why == ORDINARY:
             session.output.warning(

@@ -19,11 +19,11 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.options import RehearsedOptions, file_to_write, flag, option, remaining, repeated
+from ...cli.options import DryRunOptions, flag, option, parse_output_path, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import before_now
-from ...cli.statuses import FOUND, UNSEARCHED
+from ...cli.spans import parse_past_time
+from ...cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...ledger import leaks
@@ -32,12 +32,12 @@ from ...model.settings import FORWARDED
 from ...project import current
 from ...project.naming import match_name
 from .. import baseline, document
-from ..files import Limits
-from ..finding import seen_by_others
+from ..files import FileLimits
+from ..finding import find_leaked_entries
 from ..hook import STAGES
-from ..scan import PLACES, Report, Scope, scan, scan_to_accept
+from ..scan import PLACES, ScanReport, Scope, scan, scan_for_baseline
 from . import hooks as scan_hooks
-from .report import notes_of, result_of, summarize_scan, table_of
+from .report import build_findings_table, describe_result, list_notes, summarize_scan
 from .sources import add_sources, open_main_store
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from .documents import Scanned
 
 
-def _places(text: str) -> frozenset[str]:
+def _parse_places(text: str) -> frozenset[str]:
     if text in ("all", "none"):
         return frozenset(PLACES if text == "all" else ())
     places = frozenset(text.split(","))
@@ -59,13 +59,13 @@ def _places(text: str) -> frozenset[str]:
     return places
 
 
-def _bytes(text: str) -> int:
+def _parse_size(text: str) -> int:
     if not text.isdecimal() or not 0 < int(text) < 1 << 62:
         raise ArgumentValueError("expected a number of bytes")
     return int(text)
 
 
-class ScopeOptions(RehearsedOptions):
+class ScopeOptions(DryRunOptions):
     """The options for targets and values; `prove` takes the same."""
 
     paths: tuple[str, ...] = remaining(
@@ -75,7 +75,7 @@ class ScopeOptions(RehearsedOptions):
         "--places",
         "LIST",
         f"where else to search: all, none, or a comma-separated list of {', '.join(PLACES)}",
-        read=_places,
+        read=_parse_places,
     )
     unknown: bool = flag("--unknown", help="also report values that look like secrets and are not in the store")
     only: tuple[str, ...] = repeated("--only", "NAME", "search only for secrets with this name; * and ? are wildcards")
@@ -88,27 +88,27 @@ class ScopeOptions(RehearsedOptions):
         "--since",
         "WHEN",
         "search only files and commits newer than this date or duration: 2026-01-31, 12h, 7d, 4w",
-        read=before_now,
+        read=parse_past_time,
     )
     exclude: tuple[str, ...] = repeated(
         "--exclude", "PATTERN", "exclude files that match this pattern (.gitignore syntax)"
     )
     gitignore: bool = flag("--gitignore", help="exclude files that match .gitignore")
-    largest: int | None = option("--largest", "BYTES", "skip files larger than this many bytes", read=_bytes)
+    largest: int | None = option("--largest", "BYTES", "skip files larger than this many bytes", read=_parse_size)
 
 
-_ABOUT_FILES: Final = ("places", "since", "gitignore", "largest")
+_FILE_OPTIONS: Final = ("places", "since", "gitignore", "largest")
 
 
 class Options(ScopeOptions):
     EXCLUSIVE = (
         *(("baseline", "write_baseline"), ("staged", "paths"), ("staged", "hook")),
         *(("write_baseline", name) for name in ("staged", "hook", "install_hook")),
-        *(("hook", name) for name in ("install_hook", *_ABOUT_FILES)),
+        *(("hook", name) for name in ("install_hook", *_FILE_OPTIONS)),
     )
     IGNORED = (
-        ("install_hook", "paths", "staged", "sarif", "verbose", *_ABOUT_FILES),
-        ("staged", *_ABOUT_FILES),
+        ("install_hook", "paths", "staged", "sarif", "verbose", *_FILE_OPTIONS),
+        ("staged", *_FILE_OPTIONS),
         ("sarif", "json"),
     )
 
@@ -130,7 +130,7 @@ class Options(ScopeOptions):
         "--write-baseline",
         "FILE",
         "accept all findings: write them to FILE for use with --baseline, and exit with 0",
-        read=file_to_write,
+        read=parse_output_path,
     )
     verbose: bool = flag("--verbose", help="list everything that was skipped or excluded, and why")
     sarif: bool = flag("--sarif", help="print the results as SARIF 2.1.0")
@@ -140,26 +140,28 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     if options.install_hook:
         return scan_hooks.install(session, options)
     if options.write_baseline is not None:
-        session.run(baseline.rehearse(options.write_baseline))  # before anything is searched
+        session.run(baseline.check_write(options.write_baseline))  # before anything is searched
     known = session.run(baseline.read(options.baseline)) if options.baseline is not None else None
-    wanted = scope(session, options)._replace(baseline=known, fwignore=not options.no_fwignore)
+    wanted = build_scope(session, options)._replace(baseline=known, fwignore=not options.no_fwignore)
     if options.hook is not None or options.staged:
-        stage = scan_hooks.stage_of(session, options)
+        stage = scan_hooks.read_stage(session, options)
         wanted = wanted._replace(paths=(), stage=stage, staged=stage is None)
-    search = scan if options.write_baseline is None else scan_to_accept
-    with line.of_a_scan(session.output) as on_progress:
-        report = session.run(search(session.once(open_main_store), wanted, on_progress))
+    search = scan if options.write_baseline is None else scan_for_baseline
+    with line.make_scan_progress(session.output) as on_progress:
+        report = session.run(search(session.get_cached(open_main_store), wanted, on_progress))
     is_partial = _is_partial(report, options)
-    status = FOUND if report.findings else UNSEARCHED if is_partial else 0
+    status = EXIT_FOUND if report.findings else EXIT_UNSEARCHED if is_partial else 0
     answer: str | None = None
     notes: list[str] = []
     if not (options.sarif or options.json):
         if options.hook is None or options.verbose:
             answer = summarize_scan(session, report, is_partial=is_partial, verbose=options.verbose)
-            notes += notes_of(session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None)
+            notes += list_notes(
+                session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None
+            )
             notes += _advise_mcp_import(wanted.paths, report)
         else:
-            answer = scan_hooks.summary(session, report)
+            answer = scan_hooks.summarize(session, report)
     if options.write_baseline is not None:
         if report.unsearched:
             first = report.unsearched[0]
@@ -169,7 +171,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             )
         if not options.dry_run:
             session.run(baseline.write(options.write_baseline, report))
-        wrote = options.done("wrote", "write")
+        wrote = options.tense("wrote", "write")
         notes.append(
             f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}"
         )
@@ -177,19 +179,19 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     elif options.dry_run:
         notes.append("--dry-run has no effect: a scan changes nothing")
     else:
-        notes += _due_at_once(session, report)
+        notes += _mark_leaks_due(session, report)
     if options.sarif:
         return Result(lambda: _sarif(report, status), json=True, note=notes, status=status)
     return Result(
-        lambda: cast("Scanned", document.document(report)),
-        table=table_of(session, report) if report.findings else None,
+        lambda: cast("Scanned", document.build_document(report)),
+        table=build_findings_table(session, report) if report.findings else None,
         answer=answer,
         note=notes,
         status=status,
     )
 
 
-def _advise_mcp_import(paths: Sequence[str], report: Report) -> list[str]:
+def _advise_mcp_import(paths: Sequence[str], report: ScanReport) -> list[str]:
     """Point to `import` for MCP configuration files, whose tokens are usually not in the store yet."""
     from ...migration.mcp.tokens import list_files_with_tokens
     from ...model.shell import join_arguments
@@ -198,7 +200,7 @@ def _advise_mcp_import(paths: Sequence[str], report: Report) -> list[str]:
     return [f"found tokens for MCP servers; to move them, run `fw import {join_arguments(files)}`"] if files else []
 
 
-def _is_partial(report: Report, options: Options) -> bool:
+def _is_partial(report: ScanReport, options: Options) -> bool:
     """Whether a copy may be left although none was found.
 
     What is staged is searched before every commit, and an entry that can never be searched for must not stop each.
@@ -208,25 +210,25 @@ def _is_partial(report: Report, options: Options) -> bool:
     return bool(report.unsearched or report.unreadable) if options.staged else report.is_idle or not report.is_clean
 
 
-def _due_at_once(session: Session, report: Report) -> list[str]:
+def _mark_leaks_due(session: Session, report: ScanReport) -> list[str]:
     """Write down what a project's file wants replaced as soon as others may have seen it."""
-    found = seen_by_others(report.findings)
+    found = find_leaked_entries(report.findings)
     if not found or session.store == FORWARDED:
         return []
-    from ...rotation.planned import due_then
+    from ...rotation.planned import find_due_on_leak
 
     try:
-        wanted = due_then(current.resolver(session))
+        wanted = find_due_on_leak(current.resolver(session))
     except FactoryWagerError:  # outside of a project, or in one that the report lists as not searched
         return []
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
-        session.run(leaks.note(session.operations, noted, int(time.time())))
+        session.run(leaks.record_leaks(session.operations, noted, int(time.time())))
         return [f"{ref} is now due for rotation (on_leak); run `fw rotate --due`" for ref in sorted(noted)]
     return []
 
 
-def scope(session: Session, options: ScopeOptions) -> Scope:
+def build_scope(session: Session, options: ScopeOptions) -> Scope:
     """The scope that the options ask for; with ``--protected``, the session may prompt from now on."""
     if options.protected:
         session.allow_protected()
@@ -245,18 +247,18 @@ def scope(session: Session, options: ScopeOptions) -> Scope:
         earlier=options.earlier,
         exclude=options.exclude,
         gitignore=options.gitignore,
-        limits=Limits(options.since, options.largest),
+        limits=FileLimits(options.since, options.largest),
     )
 
 
-def _sarif(report: Report, status: int) -> Any:
+def _sarif(report: ScanReport, status: int) -> Any:
     from ... import __version__
-    from ..sarif import sarif
+    from ..sarif import build_sarif
 
-    return sarif(__version__, _home(), document.document(report), status, result_of(report))
+    return build_sarif(__version__, _find_homepage(), document.build_document(report), status, describe_result(report))
 
 
-def _home() -> str:
+def _find_homepage() -> str:
     """This project's home page, as its package's metadata names it; a URN if it names none."""
     from importlib.metadata import PackageNotFoundError, metadata
 

@@ -8,9 +8,9 @@ import re
 from typing import Any, Final
 
 from ...errors import CorruptError
-from ..rest import Answer
+from ..rest import RestResponse
 
-UNKNOWN: Final = frozenset(
+INVALID_CREDENTIAL_ERRORS: Final = frozenset(
     {
         "ExpiredTokenException",
         "IncompleteSignature",
@@ -23,13 +23,13 @@ UNKNOWN: Final = frozenset(
 )
 """Errors for credentials that AWS does not know, or no longer accepts."""
 
-ENDED: Final = frozenset(
+EXPIRED_SESSION_ERRORS: Final = frozenset(
     {"ExpiredToken", "ExpiredTokenException", "InvalidClientTokenId", "UnrecognizedClientException"}
 )
 """Errors for a session that is no longer valid, whatever this machine's clock says."""
 
 # AWS General Reference, "Error retries"; the last ones are of the services themselves
-_AGAIN: Final = frozenset(
+_RETRYABLE: Final = frozenset(
     {
         "ThrottlingException",
         "Throttling",
@@ -41,12 +41,12 @@ _AGAIN: Final = frozenset(
     }
 )
 # AWS returns 400 for nearly every error; these are the statuses that other services would use
-_STATUS: Final = dict.fromkeys(UNKNOWN, 401) | dict.fromkeys(_AGAIN, 429)
+_STATUS: Final = dict.fromkeys(INVALID_CREDENTIAL_ERRORS, 401) | dict.fromkeys(_RETRYABLE, 429)
 _XML: Final = re.compile(rb"<Code>([A-Za-z]+)</Code>")
-_ERRORS: Final = 400
+_FIRST_ERROR_STATUS: Final = 400
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """Parse a response. A body that is not JSON comes from an intermediary, such as a proxy."""
     try:
         body = json.loads(raw)
@@ -54,27 +54,27 @@ def parsed(status: int, raw: bytes | bytearray) -> Answer:
         found = _XML.search(raw)
         kind, body = found[1].decode() if found else "NotJson", None
     else:
-        if isinstance(body, dict) and status < _ERRORS:
-            return Answer(status, "", body)
+        if isinstance(body, dict) and status < _FIRST_ERROR_STATUS:
+            return RestResponse(status, "", body)
         kind = "NotJson"
     message = ""
     if isinstance(body, dict):
         kind = str(body.get("__type", "")).rpartition("#")[2] or "Unknown"
         message = str(body.get("message") or body.get("Message") or "")
-    return Answer(status if status >= 500 else _STATUS.get(kind, status), kind, {}, message=message)
+    return RestResponse(status if status >= 500 else _STATUS.get(kind, status), kind, {}, message=message)
 
 
-def absent(answer: Answer) -> bool:
+def is_absent(answer: RestResponse) -> bool:
     """Whether there is no such secret, or none any more: one that is deleted can be restored for some days."""
-    return answer.kind == "ResourceNotFoundException" or deleted(answer)
+    return answer.kind == "ResourceNotFoundException" or is_deleted(answer)
 
 
-def deleted(answer: Answer) -> bool:
+def is_deleted(answer: RestResponse) -> bool:
     """Return whether the secret is scheduled for deletion, which blocks its name. The API has no code for this."""
     return answer.kind == "InvalidRequestException" and "delet" in answer.message
 
 
-def value_of(body: dict[str, Any]) -> bytes:
+def extract_value(body: dict[str, Any]) -> bytes:
     """A secret's value.
 
     Raises:

@@ -27,7 +27,7 @@ _IAM: Final = {"us-east-1": "iam.amazonaws.com", "us-gov-west-1": "iam.us-gov.am
 _MANAGER: Final = "secretsmanager"
 
 
-class Configured(NamedTuple):
+class AwsConfig(NamedTuple):
     """The settings from ``~/.aws/config``.
 
     Attributes:
@@ -44,7 +44,7 @@ class Configured(NamedTuple):
         Args:
             service: as variables and sections name it, in small letters: ``secrets_manager``.
         """
-        if self.says("ignore_configured_endpoint_urls", environment):
+        if self.is_enabled("ignore_configured_endpoint_urls", environment):
             return None
         section = self.services.get(str(self.profile.get("services")))
         own = section.get(service) if isinstance(section, Mapping) else None
@@ -56,13 +56,13 @@ class Configured(NamedTuple):
         )
         return found if isinstance(found, str) else None
 
-    def says(self, what: str, environment: Mapping[str, str]) -> bool:
+    def is_enabled(self, setting_name: str, environment: Mapping[str, str]) -> bool:
         """Whether something is switched on: ``use_fips_endpoint``."""
-        said = environment.get(f"AWS_{what.upper()}") or self.profile.get(what)
-        return str(said).strip().lower() == "true"
+        setting = environment.get(f"AWS_{setting_name.upper()}") or self.profile.get(setting_name)
+        return str(setting).strip().lower() == "true"
 
 
-def read(text: str, profile: str) -> Configured:
+def parse_aws_config(text: str, profile: str) -> AwsConfig:
     """A profile's settings in ``~/.aws/config``; none if it is not such a file."""
     from configparser import Error, RawConfigParser
 
@@ -70,54 +70,54 @@ def read(text: str, profile: str) -> Configured:
     try:
         parser.read_string(text)
     except Error:
-        return Configured({}, {})
+        return AwsConfig({}, {})
     found: dict[str, Any] = {}
     services: dict[str, Any] = {}
     for section in parser.sections():
         kind, _, name = section.partition(" ")
-        members = {key: _nested(value) for key, value in parser.items(section)}
+        members = {key: _parse_nested(value) for key, value in parser.items(section)}
         if kind == "services":
             services[name.strip().strip("\"'")] = members
         elif section == profile or (kind == "profile" and name.strip().strip("\"'") == profile):
             found |= members
-    return Configured(found, services)
+    return AwsConfig(found, services)
 
 
-def standard(service: str, region: str, *, fips: bool = False, both: bool = False) -> str:
+def build_regional_host(service: str, region: str, *, fips: bool = False, dualstack: bool = False) -> str:
     """The host of a region's own endpoint.
 
     Args:
         service: ``secretsmanager``, ``ssm`` or ``sts``.
         fips: the one with validated cryptography.
-        both: the one that has IPv6, too.
+        dualstack: the one that has IPv6, too.
     """
-    domain, wider, _ = _partition(region)
+    domain, dualstack_domain, _ = _find_partition(region)
     is_ssm_of_government = service != _MANAGER and region.startswith("us-gov-")
-    if both and not (
+    if dualstack and not (
         service == _MANAGER and (domain == "amazonaws.com" or (domain == "amazonaws.com.cn" and not fips))
     ):
-        domain = wider
+        domain = dualstack_domain
         is_ssm_of_government = False
     return f"{service}{'-fips' if fips and not is_ssm_of_government else ''}.{region}.{domain}"
 
 
-def of_users(service: str, region: str, *, fips: bool = False) -> tuple[str, str]:
+def find_global_endpoint(service: str, region: str, *, fips: bool = False) -> tuple[str, str]:
     """The host that knows the users of a region's partition, and the region that requests to it are signed for.
 
     Args:
         service: ``iam`` or ``sts``.
     """
-    home = _partition(region)[2]
+    home = _find_partition(region)[2]
     if service == "iam" and home in _IAM:
         return ("iam-fips.amazonaws.com" if fips and home == "us-east-1" else _IAM[home]), home
-    return standard(service, home, fips=fips), home
+    return build_regional_host(service, home, fips=fips), home
 
 
-def _partition(region: str) -> list[str]:
+def _find_partition(region: str) -> list[str]:
     return next(names for beginning, *names in _PARTITIONS if region.startswith(beginning))
 
 
-def _nested(value: str) -> Any:
+def _parse_nested(value: str) -> Any:
     """A member that has members itself, on lines of their own."""
     if not value.startswith("\n"):
         return value

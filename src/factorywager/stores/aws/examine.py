@@ -23,7 +23,7 @@ def examine(session: AwsSession, profile: str, action: str, terms: Terms) -> Flo
     try:
         access: AwsAccess = yield from session.identity.access(terms)
         answer = yield from session.ask(action, {"MaxResults": 1}, terms)
-        if not answer.done:
+        if not answer.ok:
             raise session.error(answer, action)
     except FactoryWagerError as error:
         return [Diagnosis("problem", "AWS", error.message, error.hint)]

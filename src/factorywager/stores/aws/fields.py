@@ -10,7 +10,7 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ..abilities import revised
 from ..fields import Fields, FieldsChange
-from ..remote import pause
+from ..remote import back_off
 from ..store import Terms
 from .store import AwsStore
 
@@ -38,7 +38,7 @@ class JsonFields:
 
     def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
         for turn in count():
-            yield from pause(turn, terms.deadline, "other processes keep changing this secret; try again")
+            yield from back_off(turn, terms.deadline, "other processes keep changing this secret; try again")
             revision = yield from self._store.revision(ref, None, terms)
             fields = yield from self.read_fields(ref, terms)
             if revision is None or fields is None:

@@ -9,14 +9,14 @@ from urllib.parse import urlencode
 
 from ...errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from ...flow import Deadline, Flow
-from ...transports.http import Client, Http, Reply
-from ..remote import Quiet, insist
-from ..rest import Answer
+from ...transports.http import HttpClient, HttpRequest, HttpResponse
+from ..remote import Throttle, send_with_retries
+from ..rest import RestResponse
 from .identity import AwsAccess
 
 _VERSIONS: Final = {"iam": "2010-05-08", "sts": "2011-06-15"}
 # AWS has done nothing, and its client asks again (botocore, _retry.json)
-_BUSY: Final = ("Throttling", "ThrottlingException", "RequestLimitExceeded", "TooManyRequestsException")
+_THROTTLING_ERRORS: Final = ("Throttling", "ThrottlingException", "RequestLimitExceeded", "TooManyRequestsException")
 
 
 class FormClient:
@@ -26,52 +26,56 @@ class FormClient:
         client: the HTTP client.
     """
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: HttpClient) -> None:
         self._client = client
-        self._quiet = Quiet()
+        self._quiet = Throttle()
 
-    def ask(self, access: AwsAccess, said: Mapping[str, str], deadline: Deadline, *, repeats: bool) -> Flow[Answer]:
+    def ask(
+        self, access: AwsAccess, parameters: Mapping[str, str], deadline: Deadline, *, repeats: bool
+    ) -> Flow[RestResponse]:
         """The final answer to a request; its body has the ``text``, and the time at AWS as ``now``.
 
         Args:
-            said: the action and its parameters.
+            parameters: the action and its parameters.
             repeats: whether the request may be done twice.  If not, it is sent again only if AWS is too busy for it.
 
         Raises:
             DeadlineError: AWS did not serve in time.
             UnavailableError: it cannot be reached.
         """
-        body = urlencode({**said, "Version": _VERSIONS[access.service]}).encode()
+        body = urlencode({**parameters, "Version": _VERSIONS[access.service]}).encode()
 
-        def send() -> Flow[Answer]:
-            request = Http(
+        def send() -> Flow[RestResponse]:
+            request = HttpRequest(
                 self._client, "POST", f"{access.url}/", deadline, headers=access.headers(None, body), body=body
             )
             try:
-                reply: Reply = yield request
+                reply: HttpResponse = yield request
             except (UnavailableError, DeadlineError) as error:
                 if not repeats or deadline.passed:
                     raise
-                return Answer(0, "", {}, error)
-            answer = _parsed(reply.status, reply.body.decode(errors="replace"))
+                return RestResponse(0, "", {}, error)
+            answer = _parse_response(reply.status, reply.body.decode(errors="replace"))
             answer.body["now"] = reply.headers.now
             reply.body[:] = bytes(len(reply.body))
-            return answer._replace(wait=reply.wait, final=not repeats and answer.kind not in _BUSY)
+            return answer._replace(wait=reply.retry_after, final=not repeats and answer.kind not in _THROTTLING_ERRORS)
 
-        answer, _ = yield from insist(send, deadline, _away, self._quiet)
+        answer, _ = yield from send_with_retries(send, deadline, _make_unavailable_error, self._quiet)
         return answer
 
 
-def element(text: str, name: str) -> str:
+def find_xml_text(text: str, name: str) -> str:
     """The text of this element in an answer; empty if there is none."""
     found = re.search(rf"<{name}>([^<]*)</{name}>", text)
     return "" if found is None else found[1]
 
 
-def _parsed(status: int, text: str) -> Answer:
-    kind = "" if status == 200 else element(text, "Code") or str(status)
-    return Answer(429 if kind in _BUSY else status, kind, {"text": text}, message=element(text, "Message"))
+def _parse_response(status: int, text: str) -> RestResponse:
+    kind = "" if status == 200 else find_xml_text(text, "Code") or str(status)
+    return RestResponse(
+        429 if kind in _THROTTLING_ERRORS else status, kind, {"text": text}, message=find_xml_text(text, "Message")
+    )
 
 
-def _away(answer: Answer) -> StoreError:
+def _make_unavailable_error(answer: RestResponse) -> StoreError:
     return answer.failure or PlatformError(f"AWS returned HTTP {answer.status}", native=answer.status)

@@ -16,22 +16,22 @@ from ...errors import AuthenticationError, FactoryWagerError, UnavailableError
 from ...flow import Flow, Work
 from ...model.home import user_home
 from ...model.named_tuple import NamedTuple
-from ...transports.http import Client
-from ..origin import origin
-from ..remote import KeptLogin
+from ...transports.http import HttpClient
+from ..origin import parse_origin
+from ..remote import CachedLogin
 from ..store import Terms
-from .answers import ENDED
-from .endpoints import Configured, read, standard
-from .signature import AwsCredentials, signed
+from .answers import EXPIRED_SESSION_ERRORS
+from .endpoints import AwsConfig, build_regional_host, parse_aws_config
+from .signature import AwsCredentials, sign_headers
 
 if TYPE_CHECKING:
     from .mfa import RoleSessions
     from .stored_key import StoredKey
 
-_KEPT: Final = 60.0  # seconds; botocore renews a session's key ten minutes before it expires
+_LOGIN_TTL: Final = 60.0  # seconds; botocore renews a session's key ten minutes before it expires
 _PORT: Final = 443
-_LONGEST: Final = 1 << 20  # characters of a configuration file
-_NOTHING: Final = Configured({}, {})
+_MAX_CONFIG_LENGTH: Final = 1 << 20  # characters of a configuration file
+_EMPTY_CONFIG: Final = AwsConfig({}, {})
 
 
 class AwsService(NamedTuple):
@@ -69,10 +69,10 @@ class AwsAccess(NamedTuple):
     mfa_serial: str | None = None
 
     def headers(self, action: str | None, body: bytes | None) -> Mapping[str, str]:
-        """See `signature.signed`."""
+        """See `signature.sign_headers`."""
         scheme, _, host = self.url.partition("://")
         host = host.removesuffix(":443" if scheme == "https" else ":80")
-        return signed(self.service, action, body or b"", self.login, self.region, host, datetime.now(UTC))
+        return sign_headers(self.service, action, body or b"", self.login, self.region, host, datetime.now(UTC))
 
 
 class AwsIdentity:
@@ -88,14 +88,14 @@ class AwsIdentity:
     def __init__(self, profile: str, service: AwsService) -> None:
         self._profile = profile
         self._service = service
-        self.client = Client(thorough=True)
-        self._kept = KeptLogin("the AWS login", _KEPT, self._log_in)
+        self.client = HttpClient(thorough=True)
+        self._cached_login = CachedLogin("the AWS login", _LOGIN_TTL, self._log_in)
         self._roles: RoleSessions | None = None
         self.forget()
 
     def forget(self) -> None:
         """Look for credentials again at the next request."""
-        self._kept.forget()
+        self._cached_login.forget()
         self._session: Any = None
 
     def discard_session(self, rejected: AwsAccess, terms: Terms) -> Flow[bool]:
@@ -112,8 +112,8 @@ class AwsIdentity:
         """See `abilities.Remote`: whose secrets, and in which region."""
         profile = self._profile or os.environ.get("AWS_PROFILE")
         who = profile or os.environ.get("AWS_ACCESS_KEY_ID")
-        endpoint = _NOTHING.endpoint(self._service.section, os.environ)
-        return f"{who} {region_of(os.environ)} {endpoint}" if who else None
+        endpoint = _EMPTY_CONFIG.endpoint(self._service.section, os.environ)
+        return f"{who} {find_region(os.environ)} {endpoint}" if who else None
 
     def access(self, terms: Terms) -> Flow[AwsAccess]:
         """
@@ -122,28 +122,28 @@ class AwsIdentity:
             UnavailableError: no region is named, or botocore is needed and not installed.
             ArgumentValueError: the configured endpoint cannot be used.
         """
-        return (yield from self._kept.get(terms))
+        return (yield from self._cached_login.get(terms))
 
-    def of_key(self, key: StoredKey) -> AwsAccess:
+    def build_access_for_key(self, key: StoredKey) -> AwsAccess:
         """The access with this key, for its own region or the one that is set.
 
         Raises:
             UnavailableError, ArgumentValueError: see `access`.
         """
         environment = {**os.environ, "AWS_PROFILE": self._profile} if self._profile else os.environ
-        configured = configured_by_file(environment, ("region", "endpoint", "ca_bundle", "mfa_serial"))
-        region = key.region or region_of(environment) or configured.profile.get("region")
+        configured = read_aws_config(environment, ("region", "endpoint", "ca_bundle", "mfa_serial"))
+        region = key.region or find_region(environment) or configured.profile.get("region")
         if not region:
-            raise _no_region()
-        access = self._reached(AwsCredentials(key.key, key.secret, key.token), region, configured)
+            raise _make_no_region_error()
+        access = self._build_access(AwsCredentials(key.key, key.secret, key.token), region, configured)
         return _add_device(access, configured) if self._profile else access  # else the key may be another user's
 
-    def _reached(self, login: AwsCredentials, region: str, configured: Configured) -> AwsAccess:
+    def _build_access(self, login: AwsCredentials, region: str, configured: AwsConfig) -> AwsAccess:
         self.client.authorities = os.environ.get("AWS_CA_BUNDLE") or configured.profile.get("ca_bundle")
-        fips, both = (configured.says(f"use_{each}_endpoint", os.environ) for each in ("fips", "dualstack"))
-        url = origin(
+        fips, dualstack = (configured.is_enabled(f"use_{each}_endpoint", os.environ) for each in ("fips", "dualstack"))
+        url = parse_origin(
             configured.endpoint(self._service.section, os.environ)
-            or f"https://{standard(self._service.name, region, fips=fips, both=both)}",
+            or f"https://{build_regional_host(self._service.name, region, fips=fips, dualstack=dualstack)}",
             _PORT,
             f"the AWS {self._service.name} endpoint",
             "check AWS_REGION and AWS_ENDPOINT_URL; the URL must look like https://HOST[:PORT]",
@@ -151,40 +151,40 @@ class AwsIdentity:
         return AwsAccess(login, region, self._service.name, url)
 
     def _log_in(self, terms: Terms) -> Flow[AwsAccess]:
-        found = self._of_environment(os.environ)
+        found = self._load_from_environment(os.environ)
         if found is None:
-            found = yield Work(lambda: self._of_botocore(terms), terms.deadline, "the AWS login did not finish")
+            found = yield Work(lambda: self._load_from_botocore(terms), terms.deadline, "the AWS login did not finish")
         return found
 
-    def _of_environment(self, environment: Mapping[str, str]) -> AwsAccess | None:
+    def _load_from_environment(self, environment: Mapping[str, str]) -> AwsAccess | None:
         """The access without botocore, if the environment has everything."""
         key, secret = environment.get("AWS_ACCESS_KEY_ID"), environment.get("AWS_SECRET_ACCESS_KEY")
-        region = region_of(environment)
+        region = find_region(environment)
         if self._profile or environment.get("AWS_PROFILE") or not (key and secret and region):
             return None
         login = AwsCredentials(key, secret, environment.get("AWS_SESSION_TOKEN") or None)
-        return self._reached(login, region, configured_by_file(environment))
+        return self._build_access(login, region, read_aws_config(environment))
 
-    def _of_botocore(self, terms: Terms) -> AwsAccess:
+    def _load_from_botocore(self, terms: Terms) -> AwsAccess:
         try:
             from botocore.exceptions import BotoCoreError, ClientError
             from botocore.exceptions import ConnectionError as Unreachable
             from botocore.session import Session
         except ImportError:
-            from ...model.installation import with_extra
+            from ...model.installation import format_extra_hint
 
             raise UnavailableError(
                 "no AWS access key in the environment, and using AWS profiles, SSO or roles requires botocore",
-                hint=f"set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or {with_extra('aws')}",
+                hint=f"set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or {format_extra_hint('aws')}",
             ) from None
         try:
-            with _unlogged():
+            with _suppress_botocore_logs():
                 session = self._session or Session(profile=self._profile or None)
-                if region := region_of(os.environ):  # unlike the AWS CLI, botocore ignores AWS_REGION
+                if region := find_region(os.environ):  # unlike the AWS CLI, botocore ignores AWS_REGION
                     session.set_config_variable("region", region)
                 frozen = self._fetch_credentials(session, terms)
             region = session.get_config_variable("region")
-            configured = Configured(session.get_scoped_config(), session.full_config.get("services") or {})
+            configured = AwsConfig(session.get_scoped_config(), session.full_config.get("services") or {})
             if frozen is None:
                 raise AuthenticationError(
                     "no AWS credentials found",
@@ -195,11 +195,11 @@ class AwsIdentity:
         except ClientError as error:
             raise _translate_login_error(error.response) from None
         except BotoCoreError as error:
-            raise _explained(error, self._profile) from None
+            raise _translate_botocore_error(error, self._profile) from None
         if not region:
-            raise _no_region()
+            raise _make_no_region_error()
         login = AwsCredentials(frozen.access_key, frozen.secret_key, frozen.token or None)
-        return _add_device(self._reached(login, region, configured), configured)
+        return _add_device(self._build_access(login, region, configured), configured)
 
     def _fetch_credentials(self, session: Any, terms: Terms) -> Any:
         """Have botocore find the credentials, with our MFA prompt and session cache; ``None`` if there are none."""
@@ -217,39 +217,41 @@ class AwsIdentity:
             try:
                 frozen = None if found is None else found.get_frozen_credentials()
             except ClientError as error:
-                if error.response.get("Error", {}).get("Code") in ENDED:  # a cached session in a chain of roles
+                if (
+                    error.response.get("Error", {}).get("Code") in EXPIRED_SESSION_ERRORS
+                ):  # a cached session in a chain of roles
                     roles.discard(terms)
                 raise
             roles.current_key = frozen and frozen.access_key
         return frozen
 
 
-def _add_device(access: AwsAccess, configured: Configured) -> AwsAccess:
+def _add_device(access: AwsAccess, configured: AwsConfig) -> AwsAccess:
     return access if access.login.token else access._replace(mfa_serial=configured.profile.get("mfa_serial") or None)
 
 
 @contextmanager
-def _unlogged() -> Iterator[None]:
+def _suppress_botocore_logs() -> Iterator[None]:
     """Keep what botocore does on this thread out of the program's logs: at the level DEBUG, it logs tokens and keys."""
     import logging
     from threading import get_ident
 
     own = get_ident()
 
-    def is_another_s(record: logging.LogRecord) -> bool:
+    def is_from_other_thread(record: logging.LogRecord) -> bool:
         return get_ident() != own
 
     loggers = [logging.getLogger(f"botocore.{name}") for name in ("auth", "credentials", "endpoint", "parsers")]
     for logger in loggers:
-        logger.addFilter(is_another_s)
+        logger.addFilter(is_from_other_thread)
     try:
         yield
     finally:
         for logger in loggers:
-            logger.removeFilter(is_another_s)
+            logger.removeFilter(is_from_other_thread)
 
 
-def configured_by_file(environment: Mapping[str, str], words: Sequence[str] = ("endpoint", "ca_bundle")) -> Configured:
+def read_aws_config(environment: Mapping[str, str], words: Sequence[str] = ("endpoint", "ca_bundle")) -> AwsConfig:
     """The profile's settings in ``~/.aws/config``; those of ``default`` also apply to a key from the environment.
 
     Args:
@@ -258,18 +260,18 @@ def configured_by_file(environment: Mapping[str, str], words: Sequence[str] = ("
     path = environment.get("AWS_CONFIG_FILE") or f"{user_home()}{os.sep}.aws{os.sep}config"
     try:
         with open(os.path.expanduser(path), encoding="utf-8") as file:
-            text = file.read(_LONGEST)
+            text = file.read(_MAX_CONFIG_LENGTH)
     except (OSError, ValueError):
-        return _NOTHING
+        return _EMPTY_CONFIG
     profile = environment.get("AWS_PROFILE") or environment.get("AWS_DEFAULT_PROFILE") or "default"
-    return read(text, profile) if any(word in text for word in words) else _NOTHING
+    return parse_aws_config(text, profile) if any(word in text for word in words) else _EMPTY_CONFIG
 
 
-def region_of(environment: Mapping[str, str]) -> str | None:
+def find_region(environment: Mapping[str, str]) -> str | None:
     return environment.get("AWS_REGION") or environment.get("AWS_DEFAULT_REGION") or None
 
 
-def _no_region() -> UnavailableError:
+def _make_no_region_error() -> UnavailableError:
     return UnavailableError("no AWS region is configured", hint="set AWS_REGION")
 
 
@@ -295,7 +297,7 @@ def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
     )
 
 
-def _explained(error: Exception, profile: str) -> FactoryWagerError:
+def _translate_botocore_error(error: Exception, profile: str) -> FactoryWagerError:
     """The error for one of botocore's, whose text can quote a configuration file: only its name is passed on."""
     from ...model.shell import quote_argument
 

@@ -28,18 +28,18 @@ from ...model import Ref, Secret
 from ...model.home import user_home
 from ...model.ref import AWS
 from ..provider import KeyPrompt
-from ..registry import open_own
+from ..registry import open_user_store
 from ..store import PLAIN, Store, Terms
-from .endpoints import Configured
+from .endpoints import AwsConfig
 
 T = TypeVar("T")
 _Credentials: TypeAlias = Mapping[str, str]  # as STS returns them, with ``Expiration`` in ISO 8601
 
 _KEYS: Final = ("AccessKeyId", "SecretAccessKey", "SessionToken")
 _MARGIN: Final = timedelta(minutes=5)  # a session is renewed this long before it expires
-_LONGEST_PROMPT: Final = 330.0  # seconds
-_LONGEST_FILE: Final = 1 << 16  # bytes
-_ONE_LOGIN: Final = Lock("the AWS MFA prompt")  # AWS accepts each code once, so concurrent logins share a session
+_PROMPT_TIMEOUT: Final = 330.0  # seconds
+_MAX_FILE_SIZE: Final = 1 << 16  # bytes
+_LOGIN_LOCK: Final = Lock("the AWS MFA prompt")  # AWS accepts each code once, so concurrent logins share a session
 
 
 def ask_code(serial: str, terms: Terms) -> str:
@@ -81,7 +81,7 @@ def fingerprint_roles(config: Mapping[str, Any], profile: str) -> str | None:
         seen.add(profile)
         profile = settings.get("source_profile", "")
         if "mfa_serial" in settings:
-            endpoint = Configured(settings, config.get("services") or {}).endpoint("sts", os.environ)
+            endpoint = AwsConfig(settings, config.get("services") or {}).endpoint("sts", os.environ)
             key = profiles.get(profile, {}).get("aws_access_key_id")
             sources.append((profile, settings.get("credential_source"), key, endpoint))
     return hashlib.sha256(json.dumps(sources).encode()).hexdigest() if sources else None
@@ -113,11 +113,11 @@ class RoleSessions:
             return
         may_prompt = terms.interactive and KeyPrompt.ask_code is not None
         with pause_deadlines() if may_prompt else nullcontext():
-            _ONE_LOGIN.acquire(Deadline(_LONGEST_PROMPT) if may_prompt else terms.deadline).perform()
+            _LOGIN_LOCK.acquire(Deadline(_PROMPT_TIMEOUT) if may_prompt else terms.deadline).perform()
         try:
             yield
         finally:
-            _ONE_LOGIN.release()
+            _LOGIN_LOCK.release()
 
     def prompt(self, question: str) -> str:
         """Answer botocore's ``Enter MFA code for SERIAL: ``."""
@@ -193,7 +193,7 @@ class RoleSessions:
         self._use_store(lambda store: store.delete(Ref(AWS, name), self._terms))
 
     def _use_store(self, action: Callable[[Store], Flow[T]]) -> T:
-        with closing(open_own()) as choice:
+        with closing(open_user_store()) as choice:
             return blocking.run(action(blocking.run(choice.choose(self._terms))))
 
 
@@ -203,7 +203,7 @@ def _read_cli_cache(key: str) -> _Credentials | None:
         return None
     try:
         with open(os.path.join(home, ".aws", "cli", "cache", f"{key}.json"), "rb") as file:
-            return _parse_session(file.read(_LONGEST_FILE))
+            return _parse_session(file.read(_MAX_FILE_SIZE))
     except OSError:
         return None
 

@@ -12,53 +12,57 @@ from typing import Final
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of secrets whose name has no slash."""
 
-LONGEST: Final = 512
+MAX_NAME_LENGTH: Final = 512
 """Characters of a secret's name."""
 
-_MARK: Final = "=21"  # how `!` is written
-_CODED: Final = re.compile("=([0-9A-F]{2})")
-_IN_A_SERVICE: Final = re.compile(r"[^A-Za-z0-9/_+=.@-]|=(?=[0-9A-F]{2})")
-_IN_A_NAME: Final = re.compile(r"[^A-Za-z0-9_+=.@-]|=(?=[0-9A-F]{2})")
+_ESCAPED_BANG: Final = "=21"  # how `!` is written
+_ESCAPE: Final = re.compile("=([0-9A-F]{2})")
+_UNSAFE_IN_SERVICE: Final = re.compile(r"[^A-Za-z0-9/_+=.@-]|=(?=[0-9A-F]{2})")
+_UNSAFE_IN_NAME: Final = re.compile(r"[^A-Za-z0-9_+=.@-]|=(?=[0-9A-F]{2})")
 
 
-def folder_of(service: str) -> str:
+def encode_folder(service: str) -> str:
     """The beginning of the names of a service's secrets, and of those of services below it."""
-    return "" if service == TOP else f"{_IN_A_SERVICE.sub(_coded, service)}/"
+    return "" if service == ROOT_SERVICE else f"{_UNSAFE_IN_SERVICE.sub(_escape, service)}/"
 
 
-def secret_of(ref: Ref) -> str:
+def encode_secret_name(ref: Ref) -> str:
     """The secret's name; no two entries have the same."""
-    return folder_of(ref.service) + _IN_A_NAME.sub(_coded, ref.name)
+    return encode_folder(ref.service) + _UNSAFE_IN_NAME.sub(_escape, ref.name)
 
 
-def names_of(ref: Ref) -> tuple[str, ...]:
-    """The names that the secret can have: one with ``!``, which a service of AWS has given, and `secret_of`'s."""
-    own = secret_of(ref)
-    return (own.replace(_MARK, "!"), own) if "!" in ref.service + ref.name else (own,)
+def list_name_spellings(ref: Ref) -> tuple[str, ...]:
+    """The names that the secret can have: one with ``!``, which a service of AWS has given, and
+    `encode_secret_name`'s.
+    """
+    own = encode_secret_name(ref)
+    return (own.replace(_ESCAPED_BANG, "!"), own) if "!" in ref.service + ref.name else (own,)
 
 
-def beginnings_of(service: str) -> tuple[str, ...]:
-    """The result of `folder_of`, in each spelling."""
-    own = folder_of(service)
-    return (own.replace(_MARK, "!"), own) if "!" in service else (own,)
+def list_prefix_spellings(service: str) -> tuple[str, ...]:
+    """The result of `encode_folder`, in each spelling."""
+    own = encode_folder(service)
+    return (own.replace(_ESCAPED_BANG, "!"), own) if "!" in service else (own,)
 
 
-def ref_of(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` if `names_of` gives no entry that name, so that it cannot be asked for."""
+def decode_ref(secret: str) -> Ref | None:
+    """The entry that a secret is; ``None`` if `list_name_spellings` gives no entry that name, so that it
+    cannot be asked for.
+    """
     folder, slash, name = secret.rpartition("/")
     try:
-        ref = Ref(_decoded(folder) if slash else TOP, _decoded(name))
+        ref = Ref(_unescape(folder) if slash else ROOT_SERVICE, _unescape(name))
     except UnicodeDecodeError:
         return None
-    return ref if Ref.possible(*ref) and secret in names_of(ref) else None
+    return ref if Ref.possible(*ref) and secret in list_name_spellings(ref) else None
 
 
-def _coded(found: re.Match[str]) -> str:
+def _escape(found: re.Match[str]) -> str:
     return "".join(f"={byte:02X}" for byte in found[0].encode())
 
 
-def _decoded(text: str) -> str:
-    return _CODED.sub(lambda found: chr(int(found[1], 16)), text).encode("latin-1").decode()
+def _unescape(text: str) -> str:
+    return _ESCAPE.sub(lambda found: chr(int(found[1], 16)), text).encode("latin-1").decode()

@@ -11,66 +11,70 @@ from typing import Final
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of parameters whose name has no slash."""
 
-LONGEST: Final = 1011
+MAX_NAME_LENGTH: Final = 1011
 """Characters of a parameter's name, with what its ARN has before that."""
 
-LEVELS: Final = 15
+MAX_LEVELS: Final = 15
 
-_BEFORE: Final = "arn:aws:ssm:us-east-1:111122223333:parameter/"  # no region has a shorter one
+_ARN_PREFIX: Final = "arn:aws:ssm:us-east-1:111122223333:parameter/"  # no region has a shorter one
 _REFERENCE: Final = re.compile(r"\{\{.*?\}\}", re.S)
-_ODD: Final = re.compile("(?:[^A-Za-z0-9_.-]|-(?=_))+")
-_TAKEN: Final = re.compile("^(?:a(?=ws)|s(?=sm))", re.I)
-_CODED: Final = re.compile("-_((?:[0-9A-F]{2})+)_")
+_UNSAFE: Final = re.compile("(?:[^A-Za-z0-9_.-]|-(?=_))+")
+_RESERVED_PREFIX: Final = re.compile("^(?:a(?=ws)|s(?=sm))", re.I)
+_ESCAPE: Final = re.compile("-_((?:[0-9A-F]{2})+)_")
 
 
-def path_of(service: str) -> str:
+def encode_path(service: str) -> str:
     """The path of a service's parameters."""
-    if service == TOP:
+    if service == ROOT_SERVICE:
         return "/"
     parts = service.split("/")
-    return "/" + _free(_coded(service) if "" in parts else "/".join(map(_coded, parts)))
+    return "/" + _escape_reserved_prefix(_escape(service) if "" in parts else "/".join(map(_escape, parts)))
 
 
-def parameter_of(ref: Ref) -> str:
+def encode_parameter_name(ref: Ref) -> str:
     """The parameter's name; no two entries have the same."""
-    return _free(_coded(ref.name)) if ref.service == TOP else f"{path_of(ref.service)}/{_coded(ref.name)}"
+    return (
+        _escape_reserved_prefix(_escape(ref.name))
+        if ref.service == ROOT_SERVICE
+        else f"{encode_path(ref.service)}/{_escape(ref.name)}"
+    )
 
 
-def possible(parameter: str) -> bool:
+def is_valid_name(parameter: str) -> bool:
     """Whether a parameter can have this name."""
-    return len(_BEFORE) + len(parameter.removeprefix("/")) <= LONGEST and parameter.count("/") <= LEVELS
+    return len(_ARN_PREFIX) + len(parameter.removeprefix("/")) <= MAX_NAME_LENGTH and parameter.count("/") <= MAX_LEVELS
 
 
-def refers(value: str) -> bool:
+def has_reference(value: str) -> bool:
     """Whether a parameter cannot have this value, because it would stand for another one's."""
     return _REFERENCE.search(value) is not None
 
 
-def ref_of(parameter: str) -> Ref | None:
-    """The entry that a parameter is; ``None`` if `parameter_of` gives no entry that name."""
+def decode_ref(parameter: str) -> Ref | None:
+    """The entry that a parameter is; ``None`` if `encode_parameter_name` gives no entry that name."""
     folder, slash, name = parameter.removeprefix("/").rpartition("/")
     try:
-        ref = Ref(_decoded(folder) if slash else TOP, _decoded(name))
+        ref = Ref(_unescape(folder) if slash else ROOT_SERVICE, _unescape(name))
     except UnicodeDecodeError:
         return None
-    return ref if Ref.possible(*ref) and parameter_of(ref) == parameter else None
+    return ref if Ref.possible(*ref) and encode_parameter_name(ref) == parameter else None
 
 
-def _coded(text: str) -> str:
-    return _ODD.sub(_hex, text)
+def _escape(text: str) -> str:
+    return _UNSAFE.sub(_escape_match, text)
 
 
-def _free(text: str) -> str:
+def _escape_reserved_prefix(text: str) -> str:
     """Without a beginning that AWS keeps for itself."""
-    return _TAKEN.sub(_hex, text)
+    return _RESERVED_PREFIX.sub(_escape_match, text)
 
 
-def _hex(found: re.Match[str]) -> str:
+def _escape_match(found: re.Match[str]) -> str:
     return f"-_{found[0].encode().hex().upper()}_"
 
 
-def _decoded(text: str) -> str:
-    return _CODED.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+def _unescape(text: str) -> str:
+    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)

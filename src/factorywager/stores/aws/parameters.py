@@ -12,23 +12,29 @@ from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.info import Version
 from ..abilities import Diagnosis, revised
-from ..remote import WrittenAgain
-from ..rest import Answer
+from ..remote import RestoreByRewriteMixin
+from ..rest import RestResponse
 from ..store import PLAIN, Options, Terms
 from .identity import PARAMETERS
-from .parameter_names import parameter_of, path_of, possible, ref_of, refers
+from .parameter_names import decode_ref, encode_parameter_name, encode_path, has_reference, is_valid_name
 from .session import AwsSession
 
 STORE: Final = "ssm"
 
 _ABSENT: Final = frozenset({"ParameterNotFound", "ParameterVersionNotFound"})
-_TAKEN: Final = "ParameterAlreadyExists"
+_ALREADY_EXISTS: Final = "ParameterAlreadyExists"
 _BATCH: Final = 10  # parameters of one request
-_PAST: Final = 50  # versions of one request
-_STAYS: Final = ("KeyId", "Tier", "Description", "AllowedPattern", "DataType")  # lost unless every write repeats them
+_HISTORY_PAGE: Final = 50  # versions of one request
+_PRESERVED_FIELDS: Final = (
+    "KeyId",
+    "Tier",
+    "Description",
+    "AllowedPattern",
+    "DataType",
+)  # lost unless every write repeats them
 
 
-class ParameterStore(WrittenAgain):
+class ParameterStore(RestoreByRewriteMixin):
     """Parameters of one region of one account.
 
     Args:
@@ -65,55 +71,61 @@ class ParameterStore(WrittenAgain):
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         answer = yield from self._put(ref, value, True, terms)
-        if not answer.done:
+        if not answer.ok:
             raise self._session.error(answer, "PutParameter")
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         answer = yield from self._put(ref, value, False, terms)
-        if answer.doubtful and not answer.done:  # an earlier try may have made it
+        if answer.doubtful and not answer.ok:  # an earlier try may have made it
             return (yield from self.get(ref, terms)) == value
-        return answer.done
+        return answer.ok
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the parameter for good, with all its versions."""
-        name = parameter_of(ref)
-        if not possible(name):
+        name = encode_parameter_name(ref)
+        if not is_valid_name(name):
             return False
         answer = yield from self._ask("DeleteParameter", {"Name": name}, terms)
-        return answer.done or answer.doubtful
+        return answer.ok or answer.doubtful
 
     # --- several ------------------------------------------------------------------------------
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         if names is None:
-            found = yield from self._under(path_of(service), False, True, terms)
-            return {ref.name: _value(entry) for ref, entry in found.items() if ref.service == service}
-        wanted = {parameter: name for name in names if possible(parameter := parameter_of(Ref(service, name)))}
+            found = yield from self._list_by_path(encode_path(service), False, True, terms)
+            return {ref.name: _extract_value(entry) for ref, entry in found.items() if ref.service == service}
+        wanted = {
+            parameter: name for name in names if is_valid_name(parameter := encode_parameter_name(Ref(service, name)))
+        }
         values: dict[str, Secret] = {}
-        for batch in _batches(list(wanted)):
+        for batch in _split_batches(list(wanted)):
             answer = yield from self._ask("GetParameters", {"Names": batch, "WithDecryption": True}, terms)
-            values.update((wanted[entry["Name"]], _value(entry)) for entry in answer.body.get("Parameters", ()))
+            values.update((wanted[entry["Name"]], _extract_value(entry)) for entry in answer.body.get("Parameters", ()))
         return values
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        parameters = [parameter_of(Ref(service, name)) for name in names]
-        for batch in _batches(list(filter(possible, parameters))):
+        parameters = [encode_parameter_name(Ref(service, name)) for name in names]
+        for batch in _split_batches(list(filter(is_valid_name, parameters))):
             yield from self._ask("DeleteParameters", {"Names": batch}, terms)
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        found = yield from self._under("/" if service is None else path_of(service), service is None, False, terms)
-        infos = [Info(*ref, STORE, None, _moment(entry)) for ref, entry in found.items()]
+        found = yield from self._list_by_path(
+            "/" if service is None else encode_path(service), service is None, False, terms
+        )
+        infos = [Info(*ref, STORE, None, _read_modified_time(entry)) for ref, entry in found.items()]
         return sorted(info for info in infos if service in (None, info.service))
 
     # --- history ------------------------------------------------------------------------------
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[builtins.list[Version]]:
-        name = parameter_of(ref)
+        name = encode_parameter_name(ref)
         found: builtins.list[Mapping[str, Any]] = []
-        if possible(name):
-            found = yield from self._past(name, terms)
+        if is_valid_name(name):
+            found = yield from self._read_history(name, terms)
         last = max((entry["Version"] for entry in found), default=0)
-        return sorted(Version(entry["Version"], _moment(entry), entry["Version"] == last) for entry in found)
+        return sorted(
+            Version(entry["Version"], _read_modified_time(entry), entry["Version"] == last) for entry in found
+        )
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         return self._read(ref, f":{number}", terms)
@@ -121,18 +133,18 @@ class ParameterStore(WrittenAgain):
     # --- changes from a known state -----------------------------------------------------------
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        found = yield from self._under(path_of(service), False, False, terms)
-        return {ref.name: _state(entry) for ref, entry in found.items() if ref.service == service}
+        found = yield from self._list_by_path(encode_path(service), False, False, terms)
+        return {ref.name: _format_revision(entry) for ref, entry in found.items() if ref.service == service}
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        """See `remote.LooksUp`."""
-        return self._look(ref, terms)
+        """See `remote.LooksUpRevision`."""
+        return self._read_revision(ref, terms)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """AWS cannot replace a parameter conditionally, so the revision is checked first. A value that another program
         writes in between becomes the previous version.
         """
-        if (yield from self._look(ref, terms)) != revision:
+        if (yield from self._read_revision(ref, terms)) != revision:
             raise revised(STORE, ref)
         if value is None:
             yield from self.delete(ref, terms)
@@ -141,17 +153,17 @@ class ParameterStore(WrittenAgain):
             yield from self.set(ref, value, terms, PLAIN)
         elif not (yield from self.create(ref, value, terms, PLAIN)):
             raise revised(STORE, ref)
-        return (yield from self._look(ref, terms))
+        return (yield from self._read_revision(ref, terms))
 
-    def _look(self, ref: Ref, terms: Terms) -> Flow[str | None]:
+    def _read_revision(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """A text that identifies the last version; its value is not decrypted."""
-        if not possible(parameter_of(ref)):
+        if not is_valid_name(encode_parameter_name(ref)):
             return None
-        answer = yield from self._ask("GetParameter", {"Name": parameter_of(ref)}, terms)
-        return _state(answer.body["Parameter"]) if answer.done else None
+        answer = yield from self._ask("GetParameter", {"Name": encode_parameter_name(ref)}, terms)
+        return _format_revision(answer.body["Parameter"]) if answer.ok else None
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
-        if not possible(parameter_of(ref)):
+        if not is_valid_name(encode_parameter_name(ref)):
             raise ArgumentValueError(
                 "the service and name are too long for Parameter Store, or contain too many slashes"
             )
@@ -161,7 +173,7 @@ class ParameterStore(WrittenAgain):
                     "value too long: Parameter Store allows at most 4,096 bytes",
                     hint="use AWS Secrets Manager, which allows 65,536 bytes (FACTORYWAGER_STORE=aws)",
                 )
-        if refers(value.reveal()):
+        if has_reference(value.reveal()):
             raise ArgumentValueError(
                 "the value contains {{…}}, which Parameter Store treats as a reference to another parameter",
                 hint="use AWS Secrets Manager (FACTORYWAGER_STORE=aws), or encode the value, for example with base64",
@@ -170,13 +182,13 @@ class ParameterStore(WrittenAgain):
     # --- the service --------------------------------------------------------------------------
 
     def _read(self, ref: Ref, selector: str, terms: Terms) -> Flow[Secret | None]:
-        name = parameter_of(ref)
-        if not possible(name):
+        name = encode_parameter_name(ref)
+        if not is_valid_name(name):
             return None
         answer = yield from self._ask("GetParameter", {"Name": name + selector, "WithDecryption": True}, terms)
-        return _value(answer.body.get("Parameter")) if answer.done else None
+        return _extract_value(answer.body.get("Parameter")) if answer.ok else None
 
-    def _put(self, ref: Ref, value: Secret, replacing: bool, terms: Terms) -> Flow[Answer]:
+    def _put(self, ref: Ref, value: Secret, replacing: bool, terms: Terms) -> Flow[RestResponse]:
         """Store a value; the answer shows whether that was done, or that there is such a parameter.
 
         Raises:
@@ -186,24 +198,24 @@ class ParameterStore(WrittenAgain):
             TooLongError: its value cannot.
         """
         self.check_limits(ref, value)
-        name = parameter_of(ref)
+        name = encode_parameter_name(ref)
         members = {"Name": name, "Value": value.reveal(), "Type": "SecureString", "Overwrite": replacing}
-        if replacing and (past := (yield from self._past(name, terms))):
+        if replacing and (past := (yield from self._read_history(name, terms))):
             last = max(past, key=lambda entry: int(entry["Version"]))
-            members |= {member: last[member] for member in _STAYS if last.get(member)}
+            members |= {member: last[member] for member in _PRESERVED_FIELDS if last.get(member)}
         return (yield from self._ask("PutParameter", members, terms))
 
-    def _under(self, path: str, deep: bool, decrypted: bool, terms: Terms) -> Flow[dict[Ref, Mapping[str, Any]]]:
+    def _list_by_path(self, path: str, deep: bool, decrypted: bool, terms: Terms) -> Flow[dict[Ref, Mapping[str, Any]]]:
         members = {"Path": path, "Recursive": deep, "WithDecryption": decrypted}
-        entries = yield from self._pages("GetParametersByPath", members, terms)
-        refs = {entry["Name"]: ref_of(entry["Name"]) for entry in entries}
+        entries = yield from self._read_pages("GetParametersByPath", members, terms)
+        refs = {entry["Name"]: decode_ref(entry["Name"]) for entry in entries}
         return {ref: entry for entry in entries if (ref := refs[entry["Name"]]) is not None}
 
-    def _past(self, name: str, terms: Terms) -> Flow[builtins.list[Mapping[str, Any]]]:
+    def _read_history(self, name: str, terms: Terms) -> Flow[builtins.list[Mapping[str, Any]]]:
         """The versions of a parameter, without their values."""
-        return self._pages("GetParameterHistory", {"Name": name}, terms, _PAST)
+        return self._read_pages("GetParameterHistory", {"Name": name}, terms, _HISTORY_PAGE)
 
-    def _pages(
+    def _read_pages(
         self, action: str, members: Mapping[str, Any], terms: Terms, size: int = _BATCH
     ) -> Flow[builtins.list[Mapping[str, Any]]]:
         found: builtins.list[Mapping[str, Any]] = []
@@ -215,19 +227,19 @@ class ParameterStore(WrittenAgain):
                 return found
             more = {"NextToken": answer.body["NextToken"]}
 
-    def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[Answer]:
+    def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """The service's answer, also if there is no such parameter, or already one."""
         answer = yield from self._session.ask(action, members, terms)
-        if answer.done or answer.kind in _ABSENT or answer.kind == _TAKEN:
+        if answer.ok or answer.kind in _ABSENT or answer.kind == _ALREADY_EXISTS:
             return answer
         raise self._session.error(answer, action)
 
 
-def _batches(names: Sequence[str]) -> Iterator[Sequence[str]]:
+def _split_batches(names: Sequence[str]) -> Iterator[Sequence[str]]:
     return (names[at : at + _BATCH] for at in range(0, len(names), _BATCH))
 
 
-def _value(entry: Mapping[str, Any] | None) -> Secret:
+def _extract_value(entry: Mapping[str, Any] | None) -> Secret:
     """
     Raises:
         CorruptError: it has none.
@@ -238,9 +250,9 @@ def _value(entry: Mapping[str, Any] | None) -> Secret:
     return Secret(value)
 
 
-def _state(entry: Mapping[str, Any]) -> str:
+def _format_revision(entry: Mapping[str, Any]) -> str:
     return f"{entry['Version']}@{entry.get('LastModifiedDate')}"  # numbers begin anew after a deletion
 
 
-def _moment(entry: Mapping[str, Any]) -> datetime | None:
+def _read_modified_time(entry: Mapping[str, Any]) -> datetime | None:
     return datetime.fromtimestamp(entry["LastModifiedDate"], UTC) if "LastModifiedDate" in entry else None

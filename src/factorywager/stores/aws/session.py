@@ -10,13 +10,15 @@ from typing import Any, Final
 
 from ...errors import StoreError
 from ...flow import Flow
-from ..rest import Answer, Rest
+from ..rest import RestClient, RestResponse
 from ..store import Terms
-from .answers import ENDED, parsed
+from .answers import EXPIRED_SESSION_ERRORS, parse_response
 from .identity import SECRETS, AwsIdentity, AwsService
 from .translate import STORE, translate
 
-_LARGEST: Final = 16 << 20  # bytes of an answer: twenty values of 64 KiB, each of whose bytes JSON may write as six
+_MAX_RESPONSE_SIZE: Final = (
+    16 << 20
+)  # bytes of an answer: twenty values of 64 KiB, each of whose bytes JSON may write as six
 
 
 class AwsSession:
@@ -31,13 +33,15 @@ class AwsSession:
         self.identity = AwsIdentity(profile, service)
         self._service = service
         self._store = store
-        self._rest = Rest(self.identity, parsed, lambda answer: self.error(answer, ""), _LARGEST)
+        self._rest = RestClient(
+            self.identity, parse_response, lambda answer: self.error(answer, ""), _MAX_RESPONSE_SIZE
+        )
 
     def close(self) -> None:
         """Close the connections, and forget the credentials."""
         self._rest.close()
 
-    def ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[Answer]:
+    def ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """The answer to a request, which is final.
 
         Args:
@@ -51,12 +55,12 @@ class AwsSession:
         target = f"{self._service.target}.{action}"
         access = yield from self.identity.access(terms)
         answer = yield from self._rest.ask("POST", "/", terms, members, target)
-        if answer.kind in ENDED and (yield from self.identity.discard_session(access, terms)):
+        if answer.kind in EXPIRED_SESSION_ERRORS and (yield from self.identity.discard_session(access, terms)):
             again = yield from self._rest.ask("POST", "/", terms, members, target)
             return again._replace(doubtful=again.doubtful or answer.doubtful)
         return answer
 
-    def error(self, answer: Answer, action: str) -> StoreError:
+    def error(self, answer: RestResponse, action: str) -> StoreError:
         """The error for an answer that is final and did not do what was asked."""
         error = translate(answer, f"{self._service.name}:{action}")
         error.store = self._store

@@ -30,7 +30,7 @@ class AwsCredentials(NamedTuple):
     token: str | None
 
 
-def signed(
+def sign_headers(
     service: str, action: str | None, body: bytes, login: AwsCredentials, region: str, host: str, now: datetime
 ) -> Mapping[str, str]:
     """The headers of a POST to ``/``.
@@ -50,16 +50,18 @@ def signed(
     if action is not None:
         headers["x-amz-target"] = action
     scope = f"{moment[:8]}/{region}/{service}/aws4_request"
-    text = signed_text("POST", "/", "", headers, hashlib.sha256(body).hexdigest())
-    headers["authorization"] = authorization(login.key, scope, headers, signature(login.secret, scope, moment, text))
+    text = build_canonical_request("POST", "/", "", headers, hashlib.sha256(body).hexdigest())
+    headers["authorization"] = format_authorization(
+        login.key, scope, headers, compute_signature(login.secret, scope, moment, text)
+    )
     return headers
 
 
-def signed_text(method: str, path: str, query: str, headers: Mapping[str, str], payload: str) -> str:
+def build_canonical_request(method: str, path: str, query: str, headers: Mapping[str, str], payload: str) -> str:
     """The text of a request that a signature is for ("canonical request").
 
     Args:
-        path: as `escaped` has it, except for S3.
+        path: as `canonicalize_path` has it, except for S3.
         query: as the URL has it.
         headers: those that are signed, in the order of their names, which have small letters.
         payload: the hash of the body, or what the header X-Amz-Content-SHA256 has in its place.
@@ -70,7 +72,7 @@ def signed_text(method: str, path: str, query: str, headers: Mapping[str, str], 
     return f"{method}\n{path}\n{parameters}\n{lines}\n{';'.join(headers)}\n{payload}"
 
 
-def escaped(path: str) -> str:
+def canonicalize_path(path: str) -> str:
     """A URL's path as all services but S3 want it signed: escaped once more, without dots and repeated slashes."""
     from urllib.parse import quote
 
@@ -83,12 +85,12 @@ def escaped(path: str) -> str:
     return quote(f"/{'/'.join(kept)}{'/' if kept and path.endswith('/') else ''}", safe="/~")
 
 
-def signature(secret: str, scope: str, moment: str, text: str) -> str:
+def compute_signature(secret: str, scope: str, moment: str, text: str) -> str:
     """
     Args:
         scope: ``DAY/REGION/SERVICE/aws4_request``.
         moment: as the header X-Amz-Date has it.
-        text: see `signed_text`.
+        text: see `build_canonical_request`.
     """
     key = f"AWS4{secret}".encode()
     for part in scope.split("/"):
@@ -97,6 +99,6 @@ def signature(secret: str, scope: str, moment: str, text: str) -> str:
     return hmac.digest(key, whole.encode(), "sha256").hex()
 
 
-def authorization(key: str, scope: str, names: Iterable[str], signature: str) -> str:
+def format_authorization(key: str, scope: str, names: Iterable[str], signature: str) -> str:
     """The header that carries a signature."""
     return f"AWS4-HMAC-SHA256 Credential={key}/{scope}, SignedHeaders={';'.join(names)}, Signature={signature}"

@@ -58,12 +58,12 @@ class StoredKey(NamedTuple):
         return f"StoredKey({self.key})"
 
 
-def stored_key(value: Secret) -> StoredKey:
+def parse_stored_key(value: Secret) -> StoredKey:
     """
     Raises:
         CorruptError: the value is no access key, or several.
     """
-    pairs = _pairs(Secret(value.bytes).reveal())
+    pairs = _parse_pairs(Secret(value.bytes).reveal())
     found = dict(pairs)
     key, secret = found.get("AccessKeyId", ""), found.get("SecretAccessKey", "")
     if not _KEY.fullmatch(key) or not _SECRET.fullmatch(secret):
@@ -75,19 +75,19 @@ def stored_key(value: Secret) -> StoredKey:
     return StoredKey(key, secret, found.get("SessionToken"), found.get("Region", ""))
 
 
-def members(text: str) -> dict[str, str]:
+def parse_credential_fields(text: str) -> dict[str, str]:
     """What a text has of a credential, by the names that ``aws configure export-credentials`` prints."""
-    return dict(_pairs(text))
+    return dict(_parse_pairs(text))
 
 
-def _pairs(text: str) -> list[tuple[str, str]]:
+def _parse_pairs(text: str) -> list[tuple[str, str]]:
     """The names and values in a text, each as often as it is there."""
-    pairs = _of_document(text) if text.lstrip().startswith("{") else []
+    pairs = _parse_json_pairs(text) if text.lstrip().startswith("{") else []
     named = ((_BY_SPELLING.get(key.lower()), value) for key, value in pairs or _PAIR.findall(_COMMENT.sub("", text)))
     return [(name, str(value)) for name, value in named if name and value]
 
 
-def _of_document(text: str) -> list[tuple[str, Any]]:
+def _parse_json_pairs(text: str) -> list[tuple[str, Any]]:
     """The members of a JSON document, however deep: `aws sts` has them below ``Credentials``."""
     pairs: list[tuple[str, Any]] = []
     try:

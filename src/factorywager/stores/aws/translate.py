@@ -13,28 +13,28 @@ from ...errors import (
     StoreError,
     UnavailableError,
 )
-from ..rest import Answer
-from .answers import UNKNOWN
+from ..rest import RestResponse
+from .answers import INVALID_CREDENTIAL_ERRORS
 
 STORE: Final = "aws"
 
 _DENIED: Final = frozenset({"AccessDeniedException", "AccessDenied", "AuthorizationError", "OptInRequired"})
 
 
-def translate(answer: Answer, action: str) -> StoreError:
+def translate(answer: RestResponse, action: str) -> StoreError:
     """The error for an answer that is final and did not do what was asked.
 
     Args:
         action: what was asked, as policies name it: ``secretsmanager:GetSecretValue``.
     """
-    error = answer.failure or _meant(answer, action)
+    error = answer.failure or _make_error(answer, action)
     error.store = STORE
     error.native = answer.kind or None
     return error
 
 
-def _meant(answer: Answer, action: str) -> StoreError:  # noqa: PLR0911 - a table
-    if answer.kind in UNKNOWN:
+def _make_error(answer: RestResponse, action: str) -> StoreError:  # noqa: PLR0911 - a table
+    if answer.kind in INVALID_CREDENTIAL_ERRORS:
         late = "xpired" in answer.message or answer.kind == "ExpiredTokenException"
         return AuthenticationError(
             "the credentials have expired, or this machine's clock is wrong"
@@ -71,6 +71,6 @@ def _meant(answer: Answer, action: str) -> StoreError:  # noqa: PLR0911 - a tabl
             "the AWS account has reached its quota of secrets or versions",
             hint="request an increase in AWS Service Quotas",
         )
-    if answer.passing:
+    if answer.retryable:
         return UnavailableError.for_now("AWS is temporarily unavailable", hint="try again later")
     return PlatformError("AWS rejected the request", hint="look up the request in CloudTrail to see why")

@@ -6,13 +6,13 @@ import os
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ...transports.http import Client, Http
+from ...transports.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
-from ..remote import KeptLogin, Quiet
-from ..rest import Access, Bearer, settled
+from ..remote import CachedLogin, Throttle
+from ..rest import BearerAccess, RestAccess, send_unauthenticated
 from ..store import Terms
-from .login import LEAST, AzureLogin
-from .translate import PUBLIC, STORE, parsed, resource_of, translate
+from .login import MIN_TOKEN_LIFETIME, AzureLogin
+from .translate import PUBLIC_CLOUD_RESOURCE, STORE, parse_resource, parse_response, translate
 
 
 class AzureIdentity:
@@ -27,39 +27,39 @@ class AzureIdentity:
 
     def __init__(self, vault: str) -> None:
         self._vault = vault
-        self._kept = KeptLogin("the Azure login", LEAST, self._log_in)
-        self.client = Client(thorough=True)
+        self._cached_login = CachedLogin("the Azure login", MIN_TOKEN_LIFETIME, self._log_in)
+        self.client = HttpClient(thorough=True)
         self._login = AzureLogin(self.client)
-        self._quiet = Quiet()
+        self._throttle = Throttle()
         self.forget()
 
     def forget(self) -> None:
-        self._kept.forget()
+        self._cached_login.forget()
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         """
         Raises:
             AuthenticationError: there is no login, or it is refused.
             UnavailableError: no vault is named.
             ArgumentValueError: its address cannot be used.
         """
-        return (yield from self._kept.get(terms))
+        return (yield from self._cached_login.get(terms))
 
-    def _log_in(self, terms: Terms) -> Flow[Access]:
+    def _log_in(self, terms: Terms) -> Flow[RestAccess]:
         url = self.where()
-        resource = yield from self._resource(url, terms)
-        return Bearer((yield from self._login.token(resource, terms)).token, url)
+        resource = yield from self._find_resource(url, terms)
+        return BearerAccess((yield from self._login.token(resource, terms)).token, url)
 
-    def _resource(self, url: str, terms: Terms) -> Flow[str]:
+    def _find_resource(self, url: str, terms: Terms) -> Flow[str]:
         """The resource that the token is for: outside of the public cloud, the vault's own refusal names it."""
-        if url.removesuffix(":443").endswith(PUBLIC.removeprefix("https://")):
-            return PUBLIC
+        if url.removesuffix(":443").endswith(PUBLIC_CLOUD_RESOURCE.removeprefix("https://")):
+            return PUBLIC_CLOUD_RESOURCE
 
-        def request() -> Http:
-            return Http(self.client, "GET", f"{url}/secrets?api-version=7.4", terms.deadline)
+        def request() -> HttpRequest:
+            return HttpRequest(self.client, "GET", f"{url}/secrets?api-version=7.4", terms.deadline)
 
-        answer = yield from settled(request, parsed, terms, self._quiet, translate)
-        return resource_of(answer.challenge, url)
+        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
+        return parse_resource(answer.challenge, url)
 
     def where(self) -> str:
         """The vault's address; see `abilities.Remote`."""

@@ -13,15 +13,15 @@ from urllib.parse import quote, urlencode
 from ...errors import AuthenticationError, FactoryWagerError, PlatformError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
-from ...transports.http import Client, Http
-from ..origin import origin
-from ..programs import ran
-from ..remote import Quiet
-from ..rest import Answer, settled
+from ...transports.http import HttpClient, HttpRequest
+from ..origin import parse_origin
+from ..programs import run_store_command
+from ..remote import Throttle
+from ..rest import RestResponse, send_unauthenticated
 from ..store import Terms
 from .translate import STORE, translate
 
-LEAST: Final = 300.0
+MIN_TOKEN_LIFETIME: Final = 300.0
 """Seconds for which a token is valid at least: ``az`` gives none that has less than five minutes left."""
 
 _LOGIN: Final = "https://login.microsoftonline.com"
@@ -40,7 +40,7 @@ class AzureToken(NamedTuple):
     seconds: float
 
 
-class Refusal(NamedTuple):
+class LoginRejection(NamedTuple):
     """The reason why there is no token.
 
     Attributes:
@@ -54,9 +54,9 @@ class Refusal(NamedTuple):
     code: str = ""
 
 
-def refused(refusal: Refusal) -> AuthenticationError:
+def make_login_error(rejection: LoginRejection) -> AuthenticationError:
     hint = "run `az login`, or check the service principal's credentials"
-    return AuthenticationError(refusal.what, hint=hint, store=STORE, native=refusal.code or refusal.kind or None)
+    return AuthenticationError(rejection.what, hint=hint, store=STORE, native=rejection.code or rejection.kind or None)
 
 
 class AzureLogin:
@@ -70,14 +70,14 @@ class AzureLogin:
 
     def __init__(
         self,
-        client: Client,
+        client: HttpClient,
         environment: Mapping[str, str] = os.environ,
-        error: Callable[[Refusal], FactoryWagerError] = refused,
+        error: Callable[[LoginRejection], FactoryWagerError] = make_login_error,
     ) -> None:
         self._client = client
         self._environment = environment
         self._error = error
-        self._quiet = Quiet()
+        self._throttle = Throttle()
 
     def token(self, resource: str, terms: Terms) -> Flow[AzureToken]:
         """A token for a resource.
@@ -88,22 +88,24 @@ class AzureLogin:
         """
         tenant, client, secret = (self._environment.get(name) for name in _PRINCIPAL)
         if tenant and client and secret:
-            return (yield from self._of_principal(tenant, client, secret, resource, terms))
+            return (yield from self._log_in_as_principal(tenant, client, secret, resource, terms))
         try:
             argv = ["az", "account", "get-access-token", f"--resource={resource}", "--output=json"]
-            done = yield from ran(argv, terms.deadline)
+            done = yield from run_store_command(argv, terms.deadline)
         except PlatformError:
             what = f"no Azure credentials found: set {', '.join(_PRINCIPAL)}, or install the Azure CLI (az)"
-            raise self._error(Refusal(what)) from None
+            raise self._error(LoginRejection(what)) from None
         if done.status:
             code = _CODE.search(done.errors)
-            raise self._error(Refusal("`az` is not logged in", code=code[0] if code else ""))
-        said = Answer.of(200, done.output).body
-        return AzureToken(self._named(said, "accessToken"), _left(said))
+            raise self._error(LoginRejection("`az` is not logged in", code=code[0] if code else ""))
+        document = RestResponse.parse(200, done.output).body
+        return AzureToken(self._require_token(document, "accessToken"), _compute_seconds_left(document))
 
-    def _of_principal(self, tenant: str, client: str, secret: str, resource: str, terms: Terms) -> Flow[AzureToken]:
+    def _log_in_as_principal(
+        self, tenant: str, client: str, secret: str, resource: str, terms: Terms
+    ) -> Flow[AzureToken]:
         """OAuth 2.0's client credentials (RFC 6749 §4.4)."""
-        host = origin(
+        host = parse_origin(
             self._environment.get("AZURE_AUTHORITY_HOST") or _LOGIN,
             443,
             "AZURE_AUTHORITY_HOST",
@@ -118,39 +120,42 @@ class AzureLogin:
         url = f"{host}/{quote(tenant, safe='')}/oauth2/v2.0/token"
         kind = {"Content-Type": "application/x-www-form-urlencoded"}
 
-        def request() -> Http:
-            return Http(self._client, "POST", url, terms.deadline, headers=kind, body=urlencode(form).encode())
+        def request() -> HttpRequest:
+            return HttpRequest(self._client, "POST", url, terms.deadline, headers=kind, body=urlencode(form).encode())
 
-        answer = yield from settled(request, _parsed, terms, self._quiet, translate)
-        if not answer.done:
+        answer = yield from send_unauthenticated(request, _parse_response, terms, self._throttle, translate)
+        if not answer.ok:
             codes = answer.body.get("error_codes")
             code = f"AADSTS{codes[0]}" if isinstance(codes, list) and codes and isinstance(codes[0], int) else ""
             raise self._error(
-                Refusal("Azure rejected the credentials for AZURE_CLIENT_ID", answer.rejection or "", code)
+                LoginRejection("Azure rejected the credentials for AZURE_CLIENT_ID", answer.rejection or "", code)
             )
-        lasts = answer.body.get("expires_in")
-        return AzureToken(self._named(answer.body, "access_token"), lasts if isinstance(lasts, int) else LEAST)
+        lifetime = answer.body.get("expires_in")
+        return AzureToken(
+            self._require_token(answer.body, "access_token"),
+            lifetime if isinstance(lifetime, int) else MIN_TOKEN_LIFETIME,
+        )
 
-    def _named(self, document: Mapping[str, Any], member: str) -> str:
+    def _require_token(self, document: Mapping[str, Any], member: str) -> str:
         found = document.get(member)
         if not isinstance(found, str):
-            raise self._error(Refusal("the Azure login returned no token"))
+            raise self._error(LoginRejection("the Azure login returned no token"))
         return found
 
 
-def _parsed(status: int, raw: bytes | bytearray) -> Answer:
+def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """Unlike services, the login names an error by a text, beside which its codes are."""
-    answer = Answer.of(200, raw)
+    answer = RestResponse.parse(200, raw)
     kind = answer.kind if status < 400 else str(answer.body.get("error") or status)
     return answer._replace(status=status, kind=kind)
 
 
-def _left(said: Mapping[str, Any]) -> float:
+def _compute_seconds_left(document: Mapping[str, Any]) -> float:
     """The seconds that a token of ``az`` has left.  Before 2.54, only a local time says when it ends."""
-    ends = said.get("expires_on")
+    ends = document.get("expires_on")
     if not isinstance(ends, int):
         try:
-            ends = datetime.fromisoformat(str(said.get("expiresOn"))).timestamp()
+            ends = datetime.fromisoformat(str(document.get("expiresOn"))).timestamp()
         except ValueError:
-            return LEAST
+            return MIN_TOKEN_LIFETIME
     return ends - time.time()

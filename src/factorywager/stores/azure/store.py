@@ -13,20 +13,20 @@ from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.info import Version
 from ..abilities import revised
-from ..remote import OneByOne, WrittenAgain, pause
-from ..rest import Answer, Rest, RestStore
+from ..remote import ConcurrentBulkMixin, RestoreByRewriteMixin, back_off
+from ..rest import RestClient, RestResponse, RestStore
 from ..store import PLAIN, Options, Terms
 from .identity import AzureIdentity
-from .names import ref_of, secret_of, tags_of
-from .translate import STORE, absent, deleted, parsed, translate
+from .names import build_tags, decode_ref, encode_secret_name
+from .translate import STORE, is_absent, is_deleted, parse_response, translate
 
 _VERSION: Final = "api-version=7.4"
-_WRITTEN: Final = "factorywager-written"  # a tag: when, in nanoseconds since 1970
-_MOST_TAGS: Final = 15  # of a secret
-_TURNS: Final = 60  # attempts while a deleted secret is being recovered, which took a few seconds
+_WRITTEN_TAG: Final = "factorywager-written"  # a tag: when, in nanoseconds since 1970
+_MAX_TAGS: Final = 15  # of a secret
+_MAX_ATTEMPTS: Final = 60  # attempts while a deleted secret is being recovered, which took a few seconds
 
 
-class AzureStore(RestStore, WrittenAgain, OneByOne):
+class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     """Secrets of one vault.
 
     Args:
@@ -41,7 +41,7 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
     shares_places = False
 
     def __init__(self, vault: str = "") -> None:
-        self._api = Rest(AzureIdentity(vault), parsed, translate)
+        self._api = RestClient(AzureIdentity(vault), parse_response, translate)
 
     # --- one entry ----------------------------------------------------------------------------
 
@@ -49,13 +49,13 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
         return self._read(ref, "", terms)
 
     def _read(self, ref: Ref, version: str, terms: Terms) -> Flow[Secret | None]:
-        answer = yield from self._ask("GET", f"/secrets/{secret_of(ref)}{version}?{_VERSION}", terms)
-        if absent(answer):
+        answer = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}{version}?{_VERSION}", terms)
+        if is_absent(answer):
             return None
         value = answer.body.get("value")
         if not isinstance(value, str) or "id" not in answer.body:
             raise CorruptError("the server's response contains no value", store=STORE)
-        if ref_of(answer.body) is None:
+        if decode_ref(answer.body) is None:
             raise ConflictError(
                 "this name maps to a Key Vault secret that is already used for a different name",
                 hint="choose another name",
@@ -64,7 +64,7 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
         return Secret(value)
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
-        if tags_of(ref) is None:
+        if build_tags(ref) is None:
             raise ArgumentValueError("name too long: Key Vault allows 256 characters each for the service and the name")
         with value.bytes as view:
             if len(view) > self.longest_value:
@@ -76,21 +76,21 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         self.check_limits(ref, value)
-        secret, tags = secret_of(ref), tags_of(ref)
+        secret, tags = encode_secret_name(ref), build_tags(ref)
         assert tags is not None  # checked above
-        for turn in range(_TURNS):
-            yield from pause(
+        for turn in range(_MAX_ATTEMPTS):
+            yield from back_off(
                 turn,
                 terms.deadline,
                 "Key Vault is still recovering a deleted secret with this name; try again in a moment",
             )
-            kept = yield from self._kept(ref, terms)
-            marks = {**kept.get("tags", {}), **tags, _WRITTEN: str(time.time_ns())}
-            if len(marks) > _MOST_TAGS:
-                del marks[_WRITTEN]
+            kept = yield from self._read_properties(ref, terms)
+            marks = {**kept.get("tags", {}), **tags, _WRITTEN_TAG: str(time.time_ns())}
+            if len(marks) > _MAX_TAGS:
+                del marks[_WRITTEN_TAG]
             body = {**kept, "value": value.reveal(), "tags": marks}
             answer = yield from self._ask("PUT", f"/secrets/{secret}?{_VERSION}", terms, body)
-            if answer.done:
+            if answer.ok:
                 return
             if not turn:
                 yield from self._ask("POST", f"/deletedsecrets/{secret}/recover?{_VERSION}", terms, {})
@@ -98,24 +98,24 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the secret, which the vault can recover for some days."""
-        return (yield from self._ask("DELETE", f"/secrets/{secret_of(ref)}?{_VERSION}", terms)).done
+        return (yield from self._ask("DELETE", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)).ok
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         """A deletion takes some seconds, and only then can the vault forget the secret."""
         deleting = yield from self.delete(ref, terms)
-        for turn in range(_TURNS):
-            yield from pause(
+        for turn in range(_MAX_ATTEMPTS):
+            yield from back_off(
                 turn, terms.deadline, "the secret was deleted but not purged, so it can still be recovered"
             )
-            answer = yield from self._ask("DELETE", f"/deletedsecrets/{secret_of(ref)}?{_VERSION}", terms)
-            if answer.done or not deleting:
+            answer = yield from self._ask("DELETE", f"/deletedsecrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+            if answer.ok or not deleting:
                 return
         raise translate(answer)
 
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        return self._infos(map(ref_of, (yield from self._enabled(terms))), service)
+        return self._infos(map(decode_ref, (yield from self._list_enabled(terms))), service)
 
     # --- history ------------------------------------------------------------------------------
 
@@ -137,13 +137,13 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
     # --- changes from a known state -----------------------------------------------------------
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        found = {ref_of(entry): _state(entry) for entry in (yield from self._enabled(terms))}
+        found = {decode_ref(entry): _format_revision(entry) for entry in (yield from self._list_enabled(terms))}
         return {ref.name: state for ref, state in found.items() if ref is not None and ref.service == service}
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        """See `remote.LooksUp`."""
-        found = yield from self._ask("GET", f"/secrets/{secret_of(ref)}?{_VERSION}", terms)
-        return None if absent(found) else _state(found.body)
+        """See `remote.LooksUpRevision`."""
+        found = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+        return None if is_absent(found) else _format_revision(found.body)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Key Vault has no conditional write, so the revision is checked first. A value that another program writes in
@@ -155,23 +155,23 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
             yield from self.delete(ref, terms)
             return None
         yield from self.set(ref, value, terms, PLAIN)
-        found = yield from self._ask("GET", f"/secrets/{secret_of(ref)}?{_VERSION}", terms)
+        found = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         if found.body.get("value") != value.reveal():
             raise revised(STORE, ref)
-        return _state(found.body)
+        return _format_revision(found.body)
 
     # --- the service --------------------------------------------------------------------------
 
-    def _kept(self, ref: Ref, terms: Terms) -> Flow[dict[str, Any]]:
+    def _read_properties(self, ref: Ref, terms: Terms) -> Flow[dict[str, Any]]:
         """The properties of the present version besides its value, which a new version would lack.
 
         An identity that may write and not read keeps nothing: it sees nothing.
         """
-        answer = yield from self._api.ask("GET", f"/secrets/{secret_of(ref)}?{_VERSION}", terms)
+        answer = yield from self._api.ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         found = answer.body
         if answer.kind == "SecretDisabled":
             found = next(reversed((yield from self._versions(ref, terms))), {})
-        elif not answer.done and answer.status not in (403, 404):
+        elif not answer.ok and answer.status not in (403, 404):
             raise translate(answer)
         kept = {name: found[name] for name in ("tags", "contentType") if found.get(name)}
         dates = found.get("attributes") or {}
@@ -180,19 +180,19 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
             del attributes["exp"]
         return kept | ({"attributes": attributes} if attributes else {})
 
-    def _enabled(self, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
+    def _list_enabled(self, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The secrets that can be read."""
-        found = yield from self._pages("/secrets", terms)
+        found = yield from self._read_pages("/secrets", terms)
         return [entry for entry in found if (entry.get("attributes") or {}).get("enabled", True)]
 
     def _versions(self, ref: Ref, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The oldest first.  The vault has them in no order and dates them by the second; the tag is more exact."""
-        found = yield from self._pages(f"/secrets/{secret_of(ref)}/versions", terms)
+        found = yield from self._read_pages(f"/secrets/{encode_secret_name(ref)}/versions", terms)
         return sorted(
-            found, key=lambda each: (each["attributes"]["created"], (each.get("tags") or {}).get(_WRITTEN, ""))
+            found, key=lambda each: (each["attributes"]["created"], (each.get("tags") or {}).get(_WRITTEN_TAG, ""))
         )
 
-    def _pages(self, path: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
+    def _read_pages(self, path: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         found: builtins.list[dict[str, Any]] = []
         query = _VERSION
         while query:
@@ -202,15 +202,15 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
             query = str(answer.body.get("nextLink") or "").partition("?")[2]
         return found
 
-    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[Answer]:
+    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
         """The vault's answer, also if there is no such secret, or a deleted one has its name."""
         answer = yield from self._api.ask(method, path, terms, body)
-        if answer.done or absent(answer) or deleted(answer):
+        if answer.ok or is_absent(answer) or is_deleted(answer):
             return answer
         raise translate(answer)
 
 
-def _state(secret: Mapping[str, Any]) -> str:
+def _format_revision(secret: Mapping[str, Any]) -> str:
     """A text that identifies the last version, from a description without the value."""
     dates, tags = secret.get("attributes") or {}, secret.get("tags") or {}
-    return f"{dates.get('created')}/{dates.get('updated')}/{tags.get(_WRITTEN)}"
+    return f"{dates.get('created')}/{dates.get('updated')}/{tags.get(_WRITTEN_TAG)}"

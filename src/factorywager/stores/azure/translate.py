@@ -8,35 +8,35 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from ...errors import AccessDeniedError, AuthenticationError, ConflictError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "azure"
-PUBLIC: Final = "https://vault.azure.net"
+PUBLIC_CLOUD_RESOURCE: Final = "https://vault.azure.net"
 """The resource of tokens in the public cloud."""
 _CLOUDS: Final = frozenset({"vault.azure.net", "vault.azure.cn", "vault.usgovcloudapi.net", "vault.microsoftazure.de"})
 _RESOURCE: Final = re.compile(r'\b(?:resource|scope)="https://([A-Za-z0-9.-]+)(?:/\.default|/)?"')
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
-    return Answer.of(status, raw, _kind)
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
+    return RestResponse.parse(status, raw, _read_error_code)
 
 
-def absent(found: Answer) -> bool:
+def is_absent(found: RestResponse) -> bool:
     """Whether there is no such secret, or it is disabled."""
     return found.status == 404 or found.kind == "SecretDisabled"
 
 
-def deleted(found: Answer) -> bool:
+def is_deleted(found: RestResponse) -> bool:
     """Whether the name is taken by a secret that can be recovered, or that is just being recovered or deleted."""
     return found.status == 409
 
 
-def _kind(error: Mapping[str, Any]) -> object:
+def _read_error_code(error: Mapping[str, Any]) -> object:
     inner = error.get("innererror")
     return (inner if isinstance(inner, dict) else error).get("code")
 
 
-def resource_of(challenge: str, vault: str) -> str:
+def parse_resource(challenge: str, vault: str) -> str:
     """The resource that a vault wants a token for, as the header ``WWW-Authenticate`` of its refusal names it.
 
     It has to be one of Microsoft's clouds for Key Vaults, or a domain that the vault is in: no other server gets a
@@ -48,7 +48,7 @@ def resource_of(challenge: str, vault: str) -> str:
     found = _RESOURCE.search(challenge)
     host = f".{urlsplit(vault).hostname}"
     if found is None or not (found[1] in _CLOUDS or host.endswith(f".{found[1]}")):
-        return PUBLIC
+        return PUBLIC_CLOUD_RESOURCE
     return f"https://{found[1]}"
 
 

@@ -26,7 +26,7 @@ from ...model.named_tuple import NamedTuple
 _KEYS: Final = ("get", "set", "delete", "list", "missing", "entry", "line")
 _TEXTS: Final = ("missing", "entry", "line")
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]{0,30}")
-_PLACE: Final = re.compile(r"\{(entry|service|name)\}")
+_PLACEHOLDER: Final = re.compile(r"\{(entry|service|name)\}")
 
 
 class StoreCommands(NamedTuple):
@@ -54,28 +54,28 @@ class StoreCommands(NamedTuple):
         """Whether services tell its entries apart; if not, each service has all of them."""
         return "{service}" in self.entry
 
-    def named(self, ref: Ref) -> str | None:
+    def format_entry(self, ref: Ref) -> str | None:
         """The program's name for an entry; ``None`` if it would name another entry, an option, or a place outside."""
-        if not all(_harmless(text) for text in (ref if self.knows_services else ref[1:])):
+        if not all(_is_safe_name(text) for text in (ref if self.knows_services else ref[1:])):
             return None
-        name = _filled(self.entry, {"service": ref.service, "name": ref.name})
-        return name if _read(self.entry, name, ref.service) == ref else None
+        name = _fill_template(self.entry, {"service": ref.service, "name": ref.name})
+        return name if _match_template(self.entry, name, ref.service) == ref else None
 
-    def listed(self, line: str, service: str) -> Ref | None:
+    def parse_list_line(self, line: str, service: str) -> Ref | None:
         """The entry that a line of the list names; ``None`` if it cannot be asked for.
 
         Args:
             service: where entries are if the program knows no services.
         """
-        ref = _read(self.line, line, service)
-        return None if ref is None or self.named(ref) is None else ref
+        ref = _match_template(self.line, line, service)
+        return None if ref is None or self.format_entry(ref) is None else ref
 
     def argv(self, command: Sequence[str], ref: Ref, entry: str) -> Sequence[str]:
         """The words of a command about an entry."""
-        return [_filled(word, {"entry": entry, "service": ref.service, "name": ref.name}) for word in command]
+        return [_fill_template(word, {"entry": entry, "service": ref.service, "name": ref.name}) for word in command]
 
 
-def parsed(name: str, table: Any, where: str) -> StoreCommands:
+def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
     """Check a table.
 
     Args:
@@ -119,7 +119,7 @@ def parsed(name: str, table: Any, where: str) -> StoreCommands:
     )
 
 
-def _read(template: str, text: str, service: str) -> Ref | None:
+def _match_template(template: str, text: str, service: str) -> Ref | None:
     """The entry that a text names in the form of a template."""
     pattern = re.escape(template).replace(r"\{service\}", "(?P<service>.+)").replace(r"\{name\}", "(?P<name>.+)")
     found = re.fullmatch(pattern, text)
@@ -130,10 +130,10 @@ def _read(template: str, text: str, service: str) -> Ref | None:
     return ref if Ref.possible(*ref) else None
 
 
-def _filled(text: str, values: Mapping[str, str]) -> str:
+def _fill_template(text: str, values: Mapping[str, str]) -> str:
     """Fill in values in one pass, so that a name with braces stays what it is."""
-    return _PLACE.sub(lambda found: values.get(found[1], found[0]), text)
+    return _PLACEHOLDER.sub(lambda found: values.get(found[1], found[0]), text)
 
 
-def _harmless(text: str) -> bool:
+def _is_safe_name(text: str) -> bool:
     return text.isprintable() and not text.startswith("-") and not {".", ".."} & set(text.split("/"))

@@ -9,14 +9,14 @@ from ...errors import ArgumentValueError
 from ...model.home import config_directory
 from ...transports.files.reading import FileKind, read_owned
 from ..provider import NAMES
-from .lines import StoreCommands, parsed
+from .lines import StoreCommands, parse_store_commands
 
 if TYPE_CHECKING:
     from ...model.settings import Settings
     from ..store import Store
 
 FILE: Final = "stores.toml"
-_LONGEST: Final = 1 << 20  # bytes
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes
 
 
 class CommandProvider:
@@ -35,7 +35,7 @@ class CommandProvider:
         return (CommandStore if self._commands.list is None else ListingStore)(self.name, self._commands)
 
 
-def providers() -> dict[str, CommandProvider]:
+def load_command_providers() -> dict[str, CommandProvider]:
     """The providers of the user's file, by name; none if there is no such file.
 
     Raises:
@@ -45,20 +45,24 @@ def providers() -> dict[str, CommandProvider]:
     """
     directory = config_directory()
     path = f"{directory}{os.sep}{FILE}"
-    raw = None if directory is None else read_owned(path, _LONGEST + 1)
+    raw = None if directory is None else read_owned(path, _MAX_FILE_SIZE + 1)
     if raw is None:
         return {}
-    FileKind(FILE, _LONGEST).check_size(path, len(raw))
+    FileKind(FILE, _MAX_FILE_SIZE).check_size(path, len(raw))
     import tomllib
 
     try:
         tables: dict[str, Any] = tomllib.loads(raw.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
-        from ...formats.document import not_utf8
-        from ...formats.toml_text import cause
+        from ...formats.document import describe_encoding_error
+        from ...formats.toml_text import describe_toml_error
 
         tables = {}
-        what = ": ".join(not_utf8(raw)) if isinstance(error, UnicodeError) else cause(str(error))
+        what = (
+            ": ".join(describe_encoding_error(raw))
+            if isinstance(error, UnicodeError)
+            else describe_toml_error(str(error))
+        )
         raise ArgumentValueError(
             f"{path} is not valid TOML: {what}", hint="see docs/stores/command.md for examples"
         ) from None
@@ -66,4 +70,4 @@ def providers() -> dict[str, CommandProvider]:
         raise ArgumentValueError(
             f"{path} defines a store with a built-in name: {min(taken)}", hint="give your store a different name"
         )
-    return {name: CommandProvider(name, parsed(name, table, path)) for name, table in tables.items()}
+    return {name: CommandProvider(name, parse_store_commands(name, table, path)) for name, table in tables.items()}

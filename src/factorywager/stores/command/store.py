@@ -11,9 +11,9 @@ from ...errors import ArgumentValueError, PlatformError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.settings import DEFAULT_SERVICE
-from ...transports.files.descriptor import as_written, written
-from ...transports.processes import Finished
-from ..programs import ran
+from ...transports.files.descriptor import add_line_ending, find_value_span
+from ...transports.processes import ProcessResult
+from ..programs import run_store_command
 from ..store import Options, Terms
 from .lines import StoreCommands
 
@@ -35,54 +35,56 @@ class CommandStore:
         self._commands = commands
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        entry = self._commands.named(ref)
+        entry = self._commands.format_entry(ref)
         if entry is None:
             return None
         done = yield from self._run(self._commands.argv(self._commands.get, ref, entry), terms)
-        drawn = None if done is None else _drawn(done.output, entry)
-        if drawn is not None and not (yield from self._lists(ref, terms, unless=not drawn)):
+        drawn = None if done is None else _is_folder_tree(done.output, entry)
+        if drawn is not None and not (yield from self._is_listed(ref, terms, unless=not drawn)):
             return None  # `pass show` prints what is in a folder
         # a line, as programs print it; what `set` has written ends with such a line end too
-        return None if done is None else Secret(done.output[slice(*written(done.output, len(done.output)))])
+        return None if done is None else Secret(done.output[slice(*find_value_span(done.output, len(done.output)))])
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        argv = self._writing("set", self._commands.set, ref)
+        argv = self._build_write_command("set", self._commands.set, ref)
         with value.bytes as view:
-            given = as_written(bytes(view))
+            given = add_line_ending(bytes(view))
         if (yield from self._run(argv, terms, given)) is None:
-            raise PlatformError("the store's `set` command reported that the secret was not found", hint=_BY_HAND)
+            raise PlatformError(
+                "the store's `set` command reported that the secret was not found", hint=_RUN_MANUALLY_HINT
+            )
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        if self._commands.named(ref) is None:
+        if self._commands.format_entry(ref) is None:
             return False
-        argv = self._writing("delete", self._commands.delete, ref)
+        argv = self._build_write_command("delete", self._commands.delete, ref)
         # `pass rm` succeeds for a folder, too, and deletes nothing
-        if not (yield from self._lists(ref, terms, unless=True)) and (yield from self.get(ref, terms)) is None:
+        if not (yield from self._is_listed(ref, terms, unless=True)) and (yield from self.get(ref, terms)) is None:
             return False
         return (yield from self._run(argv, terms)) is not None
 
     def close(self) -> None:
         """Nothing stays open."""
 
-    def _lists(self, ref: Ref, terms: Terms, *, unless: bool) -> Flow[bool]:
+    def _is_listed(self, ref: Ref, terms: Terms, *, unless: bool) -> Flow[bool]:
         """Whether the program lists an entry; ``unless`` if it cannot list any."""
         if self._commands.list is None:
             return unless
-        lines = yield from self._lines(terms)
-        return any(self._commands.listed(line, ref.service) == ref for line in lines)
+        lines = yield from self._read_list(terms)
+        return any(self._commands.parse_list_line(line, ref.service) == ref for line in lines)
 
-    def _lines(self, terms: Terms) -> Flow[Sequence[str]]:
+    def _read_list(self, terms: Terms) -> Flow[Sequence[str]]:
         """The lines of the program's list."""
         done = yield from self._run(self._commands.list or (), terms)
         return [] if done is None else done.output.decode(errors="replace").splitlines()
 
-    def _writing(self, key: str, command: Sequence[str] | None, ref: Ref) -> Sequence[str]:
+    def _build_write_command(self, key: str, command: Sequence[str] | None, ref: Ref) -> Sequence[str]:
         if command is None:
             raise ArgumentValueError(
                 f"the {self.name} store has no `{key}` command",
                 hint=f"add `{key}` to the [{self.name}] table in stores.toml",
             )
-        entry = self._commands.named(ref)
+        entry = self._commands.format_entry(ref)
         if entry is None:
             raise PlatformError(
                 "the store's command would mistake this service and name for another secret or for an option",
@@ -91,18 +93,18 @@ class CommandStore:
             )
         return self._commands.argv(command, ref, entry)
 
-    def _run(self, argv: Sequence[str], terms: Terms, given: bytes | None = None) -> Flow[Finished | None]:
+    def _run(self, argv: Sequence[str], terms: Terms, given: bytes | None = None) -> Flow[ProcessResult | None]:
         """Run a command to its end; ``None`` if there is no such entry."""
-        done = yield from ran(argv, terms.deadline, given)
+        done = yield from run_store_command(argv, terms.deadline, given)
         if not done.status:
             return done
         missing = self._commands.missing
         if missing is not None and missing.casefold() in done.complaint.casefold():
             return None
-        raise PlatformError(f"{argv[0]} exited with status {done.status}", hint=_BY_HAND)
+        raise PlatformError(f"{argv[0]} exited with status {done.status}", hint=_RUN_MANUALLY_HINT)
 
 
-def _drawn(output: bytes, entry: str) -> bool | None:
+def _is_folder_tree(output: bytes, entry: str) -> bool | None:
     """Whether a program has drawn the tree of a folder; ``False`` if it may have, and ``None`` for any other value."""
     first, _, rest = _COLOUR.sub(b"", output).partition(b"\n")
     if rest:
@@ -112,13 +114,13 @@ def _drawn(output: bytes, entry: str) -> bool | None:
 
 _COLOUR: Final = re.compile(rb"\x1b\[[0-9;]*m")
 _BRANCH: Final = re.compile(rb"(?:\xe2\x94[\x94\x9c]|[|`])(?:\xe2\x94\x80|-){2}")  # as tree(1) and gopass draw them
-_BY_HAND: Final = "run the command from stores.toml yourself to see its error message"
+_RUN_MANUALLY_HINT: Final = "run the command from stores.toml yourself to see its error message"
 
 
 class ListingStore(CommandStore):
     """A store whose table has ``list``."""
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        lines = yield from self._lines(terms)
-        refs = {self._commands.listed(line, service or DEFAULT_SERVICE) for line in lines}
+        lines = yield from self._read_list(terms)
+        refs = {self._commands.parse_list_line(line, service or DEFAULT_SERVICE) for line in lines}
         return sorted(Info(*ref, self.name) for ref in refs if ref is not None and service in (None, ref.service))

@@ -11,18 +11,18 @@ from urllib.parse import quote
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
-from ...transports.http import Client, Http
+from ...transports.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
-from ..remote import KeptLogin, Quiet
-from ..rest import Access, settled
+from ..remote import CachedLogin, Throttle
+from ..rest import RestAccess, send_unauthenticated
 from ..store import Terms
-from .translate import RAW, STORE, parsed, translate
+from .translate import RAW, STORE, parse_response, translate
 
-_KEPT: Final = 300.0  # seconds; a token lasts eight minutes
+_LOGIN_TTL: Final = 300.0  # seconds; a token lasts eight minutes
 
 
 class ConjurToken(NamedTuple):
-    """An `Access` by one of Conjur's own tokens."""
+    """An `RestAccess` by one of Conjur's own tokens."""
 
     token: str
     url: str
@@ -42,21 +42,21 @@ class ConjurIdentity:
 
     def __init__(self) -> None:
         named = os.environ.get("CONJUR_CERT_FILE") or os.environ.get("CONJUR_SSL_CERTIFICATE")
-        self.client = Client(authorities=named or None)
-        self._quiet = Quiet()
-        self._kept = KeptLogin("the Conjur login", _KEPT, self._log_in)
+        self.client = HttpClient(authorities=named or None)
+        self._throttle = Throttle()
+        self._cached_login = CachedLogin("the Conjur login", _LOGIN_TTL, self._log_in)
 
     def forget(self) -> None:
-        self._kept.forget()
+        self._cached_login.forget()
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         """
         Raises:
             AuthenticationError: the login is refused.
             UnavailableError: the environment does not name server, account, login and key.
             ArgumentValueError: the server's address cannot be used.
         """
-        return (yield from self._kept.get(terms))
+        return (yield from self._cached_login.get(terms))
 
     def where(self) -> str:
         """See `abilities.Remote`."""
@@ -65,22 +65,26 @@ class ConjurIdentity:
     def _url(self) -> str:
         """The server's address, with the path that some have: ``https://HOST/api``."""
         hint = "set CONJUR_APPLIANCE_URL to https://HOST[:PORT][/PATH]"
-        return parse_base_url(_said("CONJUR_APPLIANCE_URL"), "the Conjur URL", hint)
+        return parse_base_url(_require_variable("CONJUR_APPLIANCE_URL"), "the Conjur URL", hint)
 
     def account(self) -> str:
         """The account, as it stands in paths."""
-        return quote(_said("CONJUR_ACCOUNT"), safe="")
+        return quote(_require_variable("CONJUR_ACCOUNT"), safe="")
 
-    def _log_in(self, terms: Terms) -> Flow[Access]:
-        url, login, key = self._url(), _said("CONJUR_AUTHN_LOGIN"), _said("CONJUR_AUTHN_API_KEY")
+    def _log_in(self, terms: Terms) -> Flow[RestAccess]:
+        url, login, key = (
+            self._url(),
+            _require_variable("CONJUR_AUTHN_LOGIN"),
+            _require_variable("CONJUR_AUTHN_API_KEY"),
+        )
         path = f"{url}/authn/{self.account()}/{quote(login, safe='')}/authenticate"
 
-        def request() -> Http:
+        def request() -> HttpRequest:
             kind = {"Content-Type": "text/plain"}
-            return Http(self.client, "POST", path, terms.deadline, headers=kind, body=key.encode())
+            return HttpRequest(self.client, "POST", path, terms.deadline, headers=kind, body=key.encode())
 
-        answer = yield from settled(request, parsed, terms, self._quiet, translate)
-        if not answer.done:
+        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
+        if not answer.ok:
             hint = "check CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
             raise AuthenticationError(
                 "Conjur rejected your credentials", hint=hint, store=STORE, native=answer.rejection
@@ -88,7 +92,7 @@ class ConjurIdentity:
         return ConjurToken(base64.b64encode(answer.body[RAW]).decode(), url)
 
 
-def _said(variable: str) -> str:
+def _require_variable(variable: str) -> str:
     text = os.environ.get(variable)
     if not text:
         hint = "set CONJUR_APPLIANCE_URL, CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"

@@ -9,19 +9,19 @@ from typing import Final
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of variables outside of any branch."""
 
 
-def variable_of(ref: Ref) -> str | None:
+def encode_variable_id(ref: Ref) -> str | None:
     """The variable's identifier within its account; ``None`` if none can be this entry."""
     if "/" in ref.name:
         return None
-    return ref.name if ref.service == TOP else f"{ref.service}/{ref.name}"
+    return ref.name if ref.service == ROOT_SERVICE else f"{ref.service}/{ref.name}"
 
 
-def ref_of(variable: str) -> Ref | None:
+def decode_ref(variable: str) -> Ref | None:
     """The entry that a variable is; ``None`` if no entry can have that name."""
     service, slash, name = variable.rpartition("/")
-    ref = Ref(service if slash else TOP, name)
-    return ref if Ref.possible(*ref) and variable_of(ref) == variable else None
+    ref = Ref(service if slash else ROOT_SERVICE, name)
+    return ref if Ref.possible(*ref) and encode_variable_id(ref) == variable else None

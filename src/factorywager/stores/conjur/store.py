@@ -11,17 +11,17 @@ from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.info import Version
-from ..remote import OneByOne, WrittenAgain
-from ..rest import Answer, Rest, RestStore
+from ..remote import ConcurrentBulkMixin, RestoreByRewriteMixin
+from ..rest import RestClient, RestResponse, RestStore
 from ..store import Options, Terms
 from .identity import ConjurIdentity
-from .names import ref_of, variable_of
-from .translate import RAW, STORE, hidden, parsed, translate
+from .names import decode_ref, encode_variable_id
+from .translate import RAW, STORE, is_absent_or_hidden, parse_response, translate
 
 _PAGE: Final = 1000  # variables of one request
 
 
-class ConjurStore(RestStore, WrittenAgain, OneByOne):
+class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     """The variables of one account. Written from Conjur's documentation, and tested only against a mock.
 
     Policies declare variables; this store gives them values, and neither makes nor deletes them.
@@ -33,7 +33,7 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
 
     def __init__(self) -> None:
         self._identity = ConjurIdentity()
-        self._api = Rest(self._identity, parsed, translate)
+        self._api = RestClient(self._identity, parse_response, translate)
 
     # --- one entry ----------------------------------------------------------------------------
 
@@ -42,17 +42,17 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
 
     def _read(self, ref: Ref, query: str, terms: Terms) -> Flow[Secret | None]:
         """``None`` for a variable that is there without such a value; one that cannot be seen is an error."""
-        variable = variable_of(ref)
+        variable = encode_variable_id(ref)
         if variable is None:
             return None
         answer = yield from self._ask("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
-        if answer.done:
+        if answer.ok:
             return Secret(answer.body[RAW])
-        yield from self._described(variable, terms)
+        yield from self._describe(variable, terms)
         return None
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        variable = variable_of(ref)
+        variable = encode_variable_id(ref)
         if variable is None:
             raise ArgumentValueError(
                 "Conjur names cannot contain a slash", hint="use the part before the last slash as the service"
@@ -60,7 +60,7 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
         with value.bytes as view:
             given = bytes(view)
         answer = yield from self._ask("POST", "secrets", f"/{quote(variable, safe='')}", terms, given)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -84,23 +84,23 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
             if answer.status == 422 and size == _PAGE:  # fewer are allowed, and given without a number
                 size = 0
                 continue
-            if not answer.done:
+            if not answer.ok:
                 raise translate(answer)
-            page = _document(answer, builtins.list)
+            page = _parse_document(answer, builtins.list)
             size = size or len(page)
             if not page:  # a server may give fewer than it was asked for
                 return self._infos(refs, service)
-            refs.update(ref_of(each["id"].split(":", 2)[2]) for each in page if each.get("secrets"))
+            refs.update(decode_ref(each["id"].split(":", 2)[2]) for each in page if each.get("secrets"))
             at += len(page)
 
     # --- history ------------------------------------------------------------------------------
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[builtins.list[Version]]:
         """Conjur keeps twenty, without their dates."""
-        variable = variable_of(ref)
+        variable = encode_variable_id(ref)
         if variable is None:
             return []
-        found = yield from self._described(variable, terms)
+        found = yield from self._describe(variable, terms)
         numbers = sorted(int(each["version"]) for each in found.get("secrets") or ())
         return [Version(number, None, number == numbers[-1]) for number in numbers]
 
@@ -109,28 +109,28 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
 
     # --- the server ---------------------------------------------------------------------------
 
-    def _described(self, variable: str, terms: Terms) -> Flow[dict[str, Any]]:
+    def _describe(self, variable: str, terms: Terms) -> Flow[dict[str, Any]]:
         """Conjur's description of a variable.
 
         Raises:
             AccessDeniedError: it is not declared, or the login may not see it.
         """
         answer = yield from self._ask("GET", "resources", f"/{quote(variable, safe='')}", terms)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
-        found: dict[str, Any] = _document(answer, dict)
+        found: dict[str, Any] = _parse_document(answer, dict)
         return found
 
-    def _ask(self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None) -> Flow[Answer]:
+    def _ask(self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None) -> Flow[RestResponse]:
         """The server's answer, also if there is nothing to see."""
         path = f"/{kind}/{self._identity.account()}/variable{rest}"
         answer = yield from self._api.ask(method, path, terms, body)
-        if answer.done or hidden(answer):
+        if answer.ok or is_absent_or_hidden(answer):
             return answer
         raise translate(answer)
 
 
-def _document(answer: Answer, kind: type) -> Any:
+def _parse_document(answer: RestResponse, kind: type) -> Any:
     try:
         found = json.loads(answer.body[RAW])
     except ValueError:

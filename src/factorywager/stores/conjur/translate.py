@@ -5,22 +5,22 @@ from __future__ import annotations
 from typing import Final
 
 from ...errors import AccessDeniedError, AuthenticationError, TooLongError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "conjur"
 RAW: Final = "raw"
 """The member of a body with what was sent, as bytes: a value, or a document."""
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """The answer; a 404 that is not Conjur's own, but a proxy's, counts as a bad request."""
     if status < 400:
-        return Answer(status, "", {RAW: bytes(raw)})
-    found = Answer.of(status, raw, lambda error: error.get("code"))
+        return RestResponse(status, "", {RAW: bytes(raw)})
+    found = RestResponse.parse(status, raw, lambda error: error.get("code"))
     return found._replace(status=400) if status == 404 and found.kind == "NotJson" else found
 
 
-def hidden(found: Answer) -> bool:
+def is_absent_or_hidden(found: RestResponse) -> bool:
     """Whether there is no such variable, or no value in it, or the login may not see it: Conjur does not tell which."""
     return found.status == 404
 

@@ -22,9 +22,9 @@ LOCAL_MACHINE, ENTERPRISE = 2, 3  # CRED_PERSIST_*
 
 # From wincred.h of the Windows SDK, by Microsoft's metadata (windows-rs).  Older headers, such as MinGW's, have 512
 # bytes and five types.  Windows checks some limits late and reports none by name, so callers check first.
-LONGEST_BLOB: Final = 5 * 512  # CRED_MAX_CREDENTIAL_BLOB_SIZE, bytes
-LONGEST_TARGET: Final = 32_767  # CRED_MAX_GENERIC_TARGET_NAME_LENGTH, UTF-16 units
-LONGEST_USER: Final = 513  # CRED_MAX_USERNAME_LENGTH, UTF-16 units
+MAX_BLOB_SIZE: Final = 5 * 512  # CRED_MAX_CREDENTIAL_BLOB_SIZE, bytes
+MAX_TARGET_LENGTH: Final = 32_767  # CRED_MAX_GENERIC_TARGET_NAME_LENGTH, UTF-16 units
+MAX_USER_LENGTH: Final = 513  # CRED_MAX_USERNAME_LENGTH, UTF-16 units
 
 _TYPES: Final = 7  # CRED_TYPE_MAXIMUM
 
@@ -146,7 +146,7 @@ def delete(target: str) -> bool:
     return _call("CredDeleteW", target, GENERIC, 0)
 
 
-def longest_persistence() -> int:
+def get_max_persistence() -> int:
     """The longest persistence of a generic credential in this logon session: 0 (none) or a CRED_PERSIST_*."""
     longest = (ctypes.c_uint32 * _TYPES)()
     _call("CredGetSessionTypes", _TYPES, longest)

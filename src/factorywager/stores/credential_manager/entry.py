@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ConflictError, CorruptError, TooLongError
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from .advapi import GENERIC, LONGEST_BLOB, LONGEST_TARGET, LONGEST_USER, Credential
+from .advapi import GENERIC, MAX_BLOB_SIZE, MAX_TARGET_LENGTH, MAX_USER_LENGTH, Credential
 from .translate import SEALED_HINT, STORE
 
 if TYPE_CHECKING:
@@ -17,32 +17,36 @@ if TYPE_CHECKING:
 KEYRING_COMMENT: Final = "Stored using python-keyring"
 
 
-def target(ref: Ref) -> str:
+def format_target(ref: Ref) -> str:
     """The target of an entry's credential.
 
     Raises:
         TooLongError: Windows cannot hold such a credential.
     """
     name = str(ref)
-    if _units(name) > LONGEST_TARGET:
+    if _count_utf16_units(name) > MAX_TARGET_LENGTH:
         raise TooLongError(
-            f"name too long: Windows allows {LONGEST_TARGET - 1:,} characters for the service and name combined",
+            f"name too long: Windows allows {MAX_TARGET_LENGTH - 1:,} characters for the service and name combined",
             hint="use a shorter service or name",
         )
-    if _units(ref.name) > LONGEST_USER:
+    if _count_utf16_units(ref.name) > MAX_USER_LENGTH:
         raise TooLongError(
-            f"name too long: Windows allows at most {LONGEST_USER} characters", hint="use a shorter name"
+            f"name too long: Windows allows at most {MAX_USER_LENGTH} characters", hint="use a shorter name"
         )
     return name
 
 
-def pattern(service: str | None) -> str | None:
+def format_pattern(service: str | None) -> str | None:
     """A pattern for `enumerate_credentials` that matches a service's credentials, and maybe others; ``None``: all."""
     # Microsoft documents no meaning for a second asterisk
-    return None if service is None or "*" in service or _units(service) > LONGEST_TARGET - 2 else f"{service}/*"
+    return (
+        None
+        if service is None or "*" in service or _count_utf16_units(service) > MAX_TARGET_LENGTH - 2
+        else f"{service}/*"
+    )
 
 
-def ref(credential: Credential) -> Ref | None:
+def decode_ref(credential: Credential) -> Ref | None:
     """The entry that a credential is; ``None`` if it is neither Bun's nor ours."""
     target, name = credential.target, credential.user
     if credential.type != GENERIC or not target or not name or not target.endswith(f"/{name}"):
@@ -55,7 +59,7 @@ def ref(credential: Credential) -> Ref | None:
     return Ref(service, name) if service else None
 
 
-def check(credential: Credential, wanted: Ref) -> None:
+def check_owner(credential: Credential, wanted: Ref) -> None:
     """Refuse a credential that has the wanted entry's target and is another entry's.
 
     (``a/b``, ``c``) and (``a``, ``b/c``) have the same target, and Windows compares targets without regard to case.
@@ -74,7 +78,7 @@ def check(credential: Credential, wanted: Ref) -> None:
     )
 
 
-def value(credential: Credential) -> Secret:
+def take_value(credential: Credential) -> Secret:
     """The value, moved into locked memory.
 
     Raises:
@@ -95,11 +99,11 @@ def check_length(view: memoryview) -> None:
     """Refuse a value that Windows would refuse with an error code.
 
     Raises:
-        TooLongError: more than `LONGEST_BLOB` bytes.
+        TooLongError: more than `MAX_BLOB_SIZE` bytes.
     """
-    if len(view) > LONGEST_BLOB:
+    if len(view) > MAX_BLOB_SIZE:
         raise TooLongError(
-            f"value too long: Credential Manager allows at most {LONGEST_BLOB:,} bytes", hint=SEALED_HINT, store=STORE
+            f"value too long: Credential Manager allows at most {MAX_BLOB_SIZE:,} bytes", hint=SEALED_HINT, store=STORE
         )
 
 
@@ -108,12 +112,12 @@ def _has_nul(blob: LockedBuffer) -> bool:
     return 0 in blob.view
 
 
-def _units(text: str) -> int:
+def _count_utf16_units(text: str) -> int:
     """A text's length as Windows counts it, in UTF-16 units."""
     return len(text.encode("utf-16-le")) // 2
 
 
-def moment(written: int) -> datetime | None:
+def convert_filetime(written: int) -> datetime | None:
     """A FILETIME (units of 100 ns since 1601) as a time; ``None`` for 0."""
     if not written:
         return None

@@ -24,7 +24,7 @@ def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosi
         )
         findings.append(
             Diagnosis(
-                "ok", "limits", f"values are limited to {advapi.LONGEST_BLOB:,} bytes; use the vault for longer ones"
+                "ok", "limits", f"values are limited to {advapi.MAX_BLOB_SIZE:,} bytes; use the vault for longer ones"
             )
         )
         if _is_wine():

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from ...errors import CorruptError
 from ...model import Foreign, Ref, Secret
-from ...model.ref import encodable
+from ...model.ref import is_encodable
 from . import advapi, entry
 from .translate import STORE
 
@@ -30,11 +30,11 @@ def recognise(credential: advapi.Credential) -> tuple[str, str, str] | None:
     The name may be empty: gh, for example, stores its active token without a user.
     """
     target, name, comment = credential.target or "", credential.user or "", credential.comment or ""
-    if credential.type != advapi.GENERIC or not encodable(target):
+    if credential.type != advapi.GENERIC or not is_encodable(target):
         return None
     if comment == entry.KEYRING_COMMENT:
         found = ("python-keyring", target.removeprefix(f"{name}@"), name)
-    elif entry.ref(credential) is not None or (comment and not comment.startswith("keyring-rs ")):
+    elif entry.decode_ref(credential) is not None or (comment and not comment.startswith("keyring-rs ")):
         return None
     elif name and target.startswith(f"{name}."):
         found = ("keyring-rs", target[len(name) + 1 :], name)
@@ -53,7 +53,7 @@ def list_foreign(service: str | None) -> list[Foreign]:
     """
     with advapi.enumerate_credentials(None) as credentials:
         found = [
-            Foreign(*known, STORE, credential.target, modified=entry.moment(credential.written))
+            Foreign(*known, STORE, credential.target, modified=entry.convert_filetime(credential.written))
             for credential in credentials
             if (known := recognise(credential)) is not None and service in (None, known[1])
         ]

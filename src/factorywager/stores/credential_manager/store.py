@@ -17,13 +17,13 @@ from . import advapi, entry
 from .translate import STORE, translate
 
 if TYPE_CHECKING:
-    from ...model.several import Several
+    from ...model.several import PartialValues
     from ..snapshots import Snapshot
 
 T = TypeVar("T")
 
 Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
-Foreigners: TypeAlias = list[Foreign]
+ForeignEntries: TypeAlias = list[Foreign]
 
 _PERSISTENCE: Final = {"local": advapi.LOCAL_MACHINE, "enterprise": advapi.ENTERPRISE}
 
@@ -37,7 +37,7 @@ def _read_persist(value: object) -> str:
 # On this machine only, or roaming with the user (CREDENTIALW, member Persist).
 PERSIST: Final = Option("persist", "enterprise", _read_persist)
 
-_OF_ONE_ENTRY: Final = (ConflictError, CorruptError, TooLongError)  # errors that concern a single entry
+_ENTRY_ERRORS: Final = (ConflictError, CorruptError, TooLongError)  # errors that concern a single entry
 
 _NO_LOGON_SESSION: Final = 1312  # ERROR_NO_SUCH_LOGON_SESSION
 
@@ -47,32 +47,32 @@ class CredentialManagerStore:
 
     name = STORE
     lasting = True
-    longest_value = advapi.LONGEST_BLOB
+    longest_value = advapi.MAX_BLOB_SIZE
     shares_places = True
     options = (PERSIST,)
 
     # --- the store ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        return _work(lambda: _read(ref, terms.deadline), terms)
+        return _run_on_worker(lambda: _read(ref, terms.deadline), terms)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         persistence = _PERSISTENCE[PERSIST.of(options)]
 
         def act() -> None:
             self.check_limits(ref, value)
-            with value.bytes as view, _borrowed(ref, terms.deadline) as before:
+            with value.bytes as view, _borrow_credential(ref, terms.deadline) as before:
                 comment = "" if before is not None and before.comment else None
-                advapi.write(entry.target(ref), ref.name, view, persistence, comment)
+                advapi.write(entry.format_target(ref), ref.name, view, persistence, comment)
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         def act() -> bool:
-            with _borrowed(ref, terms.deadline) as credential:
-                return credential is not None and advapi.delete(entry.target(ref))
+            with _borrow_credential(ref, terms.deadline) as credential:
+                return credential is not None and advapi.delete(entry.format_target(ref))
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     def close(self) -> None:
         pass
@@ -81,61 +81,61 @@ class CredentialManagerStore:
         """Ask what this logon session can keep; raises `UnavailableError` if it can keep nothing."""
 
         def act() -> str:
-            if advapi.longest_persistence() < advapi.LOCAL_MACHINE:
+            if advapi.get_max_persistence() < advapi.LOCAL_MACHINE:
                 raise translate(_NO_LOGON_SESSION)
             return "Windows Credential Manager is available in this logon session"
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     # --- abilities ----------------------------------------------------------------------------
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         with value.bytes as view:
             entry.check_length(view)
-        entry.target(ref)
+        entry.format_target(ref)
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         def act() -> bool:
-            with _borrowed(ref, terms.deadline) as credential:
+            with _borrow_credential(ref, terms.deadline) as credential:
                 return credential is not None
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
-    def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[Several[Secret]]:
+    def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[PartialValues[Secret]]:
         """One call for a whole service; for some names, one call each, all on one worker thread."""
-        from ...model.several import Several
+        from ...model.several import PartialValues
 
-        def act() -> Several[Secret]:
-            values: Several[Secret] = Several()
+        def act() -> PartialValues[Secret]:
+            values: PartialValues[Secret] = PartialValues()
 
             def add(name: str, read: Callable[[], Secret | None]) -> None:
                 try:
                     value = read()
-                except _OF_ONE_ENTRY as error:
+                except _ENTRY_ERRORS as error:
                     values.unreadable[name] = error
                     return
                 if value is not None:
                     values[name] = value
 
             if names is None:
-                with _enumerated(service) as found:
+                with _enumerate_entries(service) as found:
                     for ref, credential in found.items():
-                        add(ref.name, partial(entry.value, credential))
+                        add(ref.name, partial(entry.take_value, credential))
             else:
                 for name in names:
                     add(name, partial(_read, Ref(service, name), terms.deadline))
             return values
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
-    def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+    def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         def act() -> None:
             for name, value in values.items():
                 self.check_limits(Ref(service, name), value)
-                with _borrowed(Ref(service, name), terms.deadline):
+                with _borrow_credential(Ref(service, name), terms.deadline):
                     pass
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         """Windows signals no changes: every look reads all credentials, values included, and wipes them."""
@@ -146,11 +146,11 @@ class CredentialManagerStore:
         key = os.urandom(16)  # so that a fingerprint reveals nothing about the value
 
         def act() -> Snapshot:
-            with _enumerated(service) as found:
+            with _enumerate_entries(service) as found:
                 return {ref: credential.fingerprint(key) for ref, credential in found.items()}
 
         def look() -> Flow[Snapshot]:
-            return _work(act, Terms(Deadline(terms.deadline.seconds), terms.interactive))
+            return _run_on_worker(act, Terms(Deadline(terms.deadline.seconds), terms.interactive))
 
         watch = SnapshotWatch(self.name, look)
         yield from watch.start()
@@ -163,41 +163,41 @@ class CredentialManagerStore:
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
         def act() -> Infos:
-            with _enumerated(service) as found:
+            with _enumerate_entries(service) as found:
                 return [
-                    Info(ref.service, ref.name, STORE, modified=entry.moment(credential.written))
+                    Info(ref.service, ref.name, STORE, modified=entry.convert_filetime(credential.written))
                     for ref, credential in sorted(found.items(), key=lambda pair: pair[0])
                 ]
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     # --- entries of other programs -----------------------------------------------------------------------
 
-    def list_foreign(self, service: str | None, terms: Terms) -> Flow[Foreigners]:
+    def list_foreign(self, service: str | None, terms: Terms) -> Flow[ForeignEntries]:
         from .foreign import list_foreign
 
-        return _work(lambda: list_foreign(service), terms)
+        return _run_on_worker(lambda: list_foreign(service), terms)
 
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
         from .foreign import read_foreign
 
         def act() -> Secret | None:
-            with _alone(wanted.handle, terms.deadline):
+            with _lock_target(wanted.handle, terms.deadline):
                 return read_foreign(wanted)
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
     def delete_foreign(self, wanted: Foreign, terms: Terms) -> Flow[bool]:
         from .foreign import delete_foreign
 
         def act() -> bool:
-            with _alone(wanted.handle, terms.deadline):
+            with _lock_target(wanted.handle, terms.deadline):
                 return delete_foreign(wanted)
 
-        return _work(act, terms)
+        return _run_on_worker(act, terms)
 
 
-def _work(function: Callable[[], T], terms: Terms) -> Flow[T]:
+def _run_on_worker(function: Callable[[], T], terms: Terms) -> Flow[T]:
     """``function`` as a flow, on a worker thread in asyncio: each call waits for the local security authority."""
 
     def act() -> T:
@@ -210,30 +210,30 @@ def _work(function: Callable[[], T], terms: Terms) -> Flow[T]:
 
 
 def _read(ref: Ref, deadline: Deadline) -> Secret | None:
-    with _borrowed(ref, deadline) as credential:
-        return None if credential is None else entry.value(credential)
+    with _borrow_credential(ref, deadline) as credential:
+        return None if credential is None else entry.take_value(credential)
 
 
 @contextmanager
-def _borrowed(ref: Ref, deadline: Deadline) -> Iterator[advapi.Credential | None]:
+def _borrow_credential(ref: Ref, deadline: Deadline) -> Iterator[advapi.Credential | None]:
     """The entry's credential, for this thread alone.
 
     Raises:
         ConflictError: another entry has the same target.
         TooLongError: Windows cannot hold such an entry.
     """
-    target = entry.target(ref)
-    with _alone(target, deadline), advapi.read(target) as credential:
+    target = entry.format_target(ref)
+    with _lock_target(target, deadline), advapi.read(target) as credential:
         if credential is not None:
-            entry.check(credential, ref)
+            entry.check_owner(credential, ref)
         yield credential
 
 
 @contextmanager
-def _enumerated(service: str | None) -> Iterator[dict[Ref, advapi.Credential]]:
+def _enumerate_entries(service: str | None) -> Iterator[dict[Ref, advapi.Credential]]:
     """The credentials that are entries, of one service or of all."""
-    with advapi.enumerate_credentials(entry.pattern(service)) as credentials:
-        found = ((entry.ref(credential), credential) for credential in credentials)
+    with advapi.enumerate_credentials(entry.format_pattern(service)) as credentials:
+        found = ((entry.decode_ref(credential), credential) for credential in credentials)
         yield {ref: each for ref, each in found if ref is not None and service in (None, ref.service)}
 
 
@@ -243,7 +243,7 @@ _locks: Final = tuple(threading.Lock() for _ in range(64))
 
 
 @contextmanager
-def _alone(target: str, deadline: Deadline) -> Iterator[None]:
+def _lock_target(target: str, deadline: Deadline) -> Iterator[None]:
     """A context in which no other thread of this process uses the credential."""
     lock = _locks[hash(target.casefold()) % len(_locks)]
     remaining = deadline.remaining()

@@ -30,59 +30,59 @@ SEALED_HINT: Final = (
 )
 
 
-class _Meaning(NamedTuple):
+class _ErrorSpec(NamedTuple):
     kind: type[StoreError]
     message: str
     hint: str
 
 
-_DENIED: Final = _Meaning(
+_DENIED: Final = _ErrorSpec(
     AccessDeniedError,
     "Windows denied access to the user's credentials",
     "run as the user who owns the credentials, outside any sandbox",
 )
-_FULL: Final = _Meaning(
+_FULL: Final = _ErrorSpec(
     StorageFullError,
     "not enough space to store another credential; nothing was changed",
     "free up disk space, or delete credentials that you no longer use",
 )
-_STOPPED: Final = _Meaning(
+_STOPPED: Final = _ErrorSpec(
     UnavailableError,
     "the Credential Manager service is not responding",
     "start it with `net start VaultSvc`, or use the vault (FACTORYWAGER_STORE=vault)",
 )
-_MISSING: Final = _Meaning(
+_MISSING: Final = _ErrorSpec(
     UnavailableError,
     "Credential Manager is not available in this edition of Windows",
     "use the vault (FACTORYWAGER_STORE=vault)",
 )
-_UNDECRYPTABLE: Final = _Meaning(
+_UNDECRYPTABLE: Final = _ErrorSpec(
     CorruptError,
     "Windows cannot decrypt the credential",
     "if an administrator reset your password, log in with the old password or store the value again",
 )
-_REJECTED: Final = _Meaning(
+_REJECTED: Final = _ErrorSpec(
     PlatformError,
     "Windows rejected the secret's name or value",
     "use a shorter, simpler name, or the vault (FACTORYWAGER_STORE=vault)",
 )
 
-_MEANINGS: Final[dict[int, _Meaning]] = {
+_ERROR_SPECS: Final[dict[int, _ErrorSpec]] = {
     # ERROR_NO_SUCH_LOGON_SESSION: such a session has no credentials, for any user
-    1312: _Meaning(
+    1312: _ErrorSpec(
         UnavailableError,
         "Credential Manager is unavailable in logon sessions started over the network, such as SSH, WinRM and some "
         "scheduled tasks, or when a policy forbids storing credentials",
         "log in locally or through Remote Desktop, or use the vault (FACTORYWAGER_STORE=vault)",
     ),
     # RPC_X_BAD_STUB_DATA: a member is longer than wincred.h allows, such as a blob of more than 2,560 bytes
-    1783: _Meaning(TooLongError, "value or name too long for Credential Manager", SEALED_HINT),
-    111: _Meaning(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_BUFFER_OVERFLOW
-    206: _Meaning(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_FILENAME_EXCED_RANGE
+    1783: _ErrorSpec(TooLongError, "value or name too long for Credential Manager", SEALED_HINT),
+    111: _ErrorSpec(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_BUFFER_OVERFLOW
+    206: _ErrorSpec(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_FILENAME_EXCED_RANGE
     5: _DENIED,  # ERROR_ACCESS_DENIED
     1260: _DENIED,  # ERROR_ACCESS_DISABLED_BY_POLICY
     1314: _DENIED,  # ERROR_PRIVILEGE_NOT_HELD
-    1223: _Meaning(
+    1223: _ErrorSpec(
         CanceledError, "the Windows prompt was canceled", "try again and confirm the prompt"
     ),  # ERROR_CANCELLED
     8: _FULL,  # ERROR_NOT_ENOUGH_MEMORY
@@ -102,7 +102,7 @@ _MEANINGS: Final[dict[int, _Meaning]] = {
     120: _MISSING,  # ERROR_CALL_NOT_IMPLEMENTED
     126: _MISSING,  # ERROR_MOD_NOT_FOUND
     127: _MISSING,  # ERROR_PROC_NOT_FOUND
-    1460: _Meaning(  # ERROR_TIMEOUT
+    1460: _ErrorSpec(  # ERROR_TIMEOUT
         DeadlineError, "timed out waiting for Credential Manager", "try again, or run `fw doctor` to check the store"
     ),
     13: _UNDECRYPTABLE,  # ERROR_INVALID_DATA
@@ -116,12 +116,12 @@ _MEANINGS: Final[dict[int, _Meaning]] = {
     2202: _REJECTED,  # ERROR_BAD_USERNAME
 }
 
-CODES: Final = frozenset(_MEANINGS)
+CODES: Final = frozenset(_ERROR_SPECS)
 
 
 def translate(code: int) -> StoreError:
     """The error for a code of ``GetLastError``; every code has one."""
-    meaning = _MEANINGS.get(code)
+    meaning = _ERROR_SPECS.get(code)
     if meaning is None:
         return PlatformError(
             "Windows Credential Manager reported an error",

@@ -7,14 +7,14 @@ from typing import Final
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
-from ...transports.http import Client
+from ...transports.http import HttpClient
 from ..origin import parse_base_url
-from ..rest import Bearer
+from ..rest import BearerAccess
 from ..store import Terms
 from .translate import STORE
 
-_SERVICE: Final = "https://api.doppler.com"
-_OF_A_CONFIG: Final = "dp.st."  # how tokens begin that are for one config
+_DEFAULT_URL: Final = "https://api.doppler.com"
+_SERVICE_TOKEN_PREFIX: Final = "dp.st."  # how tokens begin that are for one config  # noqa: S105
 
 
 class DopplerIdentity:
@@ -25,18 +25,18 @@ class DopplerIdentity:
     """
 
     def __init__(self, place: str) -> None:
-        self._place = place
-        self.client = Client()
+        self._address = place
+        self.client = HttpClient()
 
     def forget(self) -> None:
         """Nothing is kept."""
 
     def where(self) -> str | None:
         """See `abilities.Remote`: host, project and config, if more than the token names them."""
-        project, config = self._named()
+        project, config = self._find_project_and_config()
         return f"{self._url()}/{project}/{config}" if project and config else None
 
-    def access(self, terms: Terms) -> Flow[Bearer]:
+    def access(self, terms: Terms) -> Flow[BearerAccess]:
         """
         Raises:
             AuthenticationError: there is no token.
@@ -48,19 +48,21 @@ class DopplerIdentity:
         if not token:
             hint = "set DOPPLER_TOKEN; to print your token, run `doppler configure get token --plain`"
             raise AuthenticationError("no Doppler token found", hint=hint, store=STORE)
-        if not token.startswith(_OF_A_CONFIG) and not all(self._named()):
+        if not token.startswith(_SERVICE_TOKEN_PREFIX) and not all(self._find_project_and_config()):
             hint = "specify the store as doppler://PROJECT/CONFIG, or set DOPPLER_PROJECT and DOPPLER_CONFIG"
             raise UnavailableError("no Doppler project and config are specified", hint=hint, store=STORE)
-        return Bearer(token, f"{self._url()}/v3/configs/config")
+        return BearerAccess(token, f"{self._url()}/v3/configs/config")
 
     def config(self) -> dict[str, str]:
         """The parameters of each request that name the config."""
-        return {key: name for key, name in zip(("project", "config"), self._named(), strict=True) if name}
+        return {
+            key: name for key, name in zip(("project", "config"), self._find_project_and_config(), strict=True) if name
+        }
 
-    def _named(self) -> tuple[str, str]:
-        project, _, config = self._place.partition("/")
+    def _find_project_and_config(self) -> tuple[str, str]:
+        project, _, config = self._address.partition("/")
         return project or os.environ.get("DOPPLER_PROJECT", ""), config or os.environ.get("DOPPLER_CONFIG", "")
 
     def _url(self) -> str:
-        host = os.environ.get("DOPPLER_API_HOST") or _SERVICE
+        host = os.environ.get("DOPPLER_API_HOST") or _DEFAULT_URL
         return parse_base_url(host, "the Doppler API URL", "set DOPPLER_API_HOST to https://HOST[:PORT][/PATH]")

@@ -12,47 +12,49 @@ from typing import Final
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of secrets that have no other one."""
 
 _MANAGED: Final = frozenset(
     {"DOPPLER_PROJECT", "DOPPLER_CONFIG", "DOPPLER_ENVIRONMENT"}
 )  # Doppler's own, in each config
-_OWN: Final = re.compile("[A-Z_][A-Z0-9_]*")
-_BREAK: Final = "___"
-_ODD: Final = re.compile("(?:[^A-Z0-9_]|^[0-9_]|_(?![A-Z0-9]))+")
-_CODED: Final = re.compile("__((?:[0-9A-F]{2})+)X")
+_NATIVE_NAME: Final = re.compile("[A-Z_][A-Z0-9_]*")
+_SEPARATOR: Final = "___"
+_UNSAFE: Final = re.compile("(?:[^A-Z0-9_]|^[0-9_]|_(?![A-Z0-9]))+")
+_ESCAPE: Final = re.compile("__((?:[0-9A-F]{2})+)X")
 
-_SMALL: Final = "abcdefghijklmnopqrstuvwxyz"
-_SWAPPED: Final = str.maketrans(_SMALL + _SMALL.upper(), _SMALL.upper() + _SMALL)  # `str.swapcase` cannot be undone
+_LOWERCASE: Final = "abcdefghijklmnopqrstuvwxyz"
+_SWAP_CASE: Final = str.maketrans(
+    _LOWERCASE + _LOWERCASE.upper(), _LOWERCASE.upper() + _LOWERCASE
+)  # `str.swapcase` cannot be undone
 
 
-def secret_of(ref: Ref) -> str:
+def encode_secret_name(ref: Ref) -> str:
     """The secret's name; no two entries have the same."""
-    if ref.service != TOP:
-        return _coded(ref.service.translate(_SWAPPED)) + _BREAK + _coded(ref.name)
-    return ref.name if _is_own(ref.name) else _BREAK + _coded(ref.name)
+    if ref.service != ROOT_SERVICE:
+        return _escape(ref.service.translate(_SWAP_CASE)) + _SEPARATOR + _escape(ref.name)
+    return ref.name if _is_native_name(ref.name) else _SEPARATOR + _escape(ref.name)
 
 
-def ref_of(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` for Doppler's own, and if `secret_of` gives no entry that name."""
-    if _is_own(secret):
-        return Ref(TOP, secret)
-    service, _, name = secret.partition(_BREAK)
+def decode_ref(secret: str) -> Ref | None:
+    """The entry that a secret is; ``None`` for Doppler's own, and if `encode_secret_name` gives no entry that name."""
+    if _is_native_name(secret):
+        return Ref(ROOT_SERVICE, secret)
+    service, _, name = secret.partition(_SEPARATOR)
     try:
-        ref = Ref(_decoded(service).translate(_SWAPPED) or TOP, _decoded(name))
+        ref = Ref(_unescape(service).translate(_SWAP_CASE) or ROOT_SERVICE, _unescape(name))
     except UnicodeDecodeError:
         return None
-    return ref if Ref.possible(*ref) and secret_of(ref) == secret else None
+    return ref if Ref.possible(*ref) and encode_secret_name(ref) == secret else None
 
 
-def _is_own(name: str) -> bool:
-    return _OWN.fullmatch(name) is not None and _BREAK not in name and name not in _MANAGED
+def _is_native_name(name: str) -> bool:
+    return _NATIVE_NAME.fullmatch(name) is not None and _SEPARATOR not in name and name not in _MANAGED
 
 
-def _coded(text: str) -> str:
-    return _ODD.sub(lambda found: f"__{found[0].encode().hex().upper()}X", text)
+def _escape(text: str) -> str:
+    return _UNSAFE.sub(lambda found: f"__{found[0].encode().hex().upper()}X", text)
 
 
-def _decoded(text: str) -> str:
-    return _CODED.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+def _unescape(text: str) -> str:
+    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)

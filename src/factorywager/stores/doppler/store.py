@@ -11,20 +11,20 @@ from urllib.parse import urlencode
 from ...errors import AccessDeniedError, ArgumentValueError, StoreError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
-from ...model.several import Several
+from ...model.several import PartialValues
 from ..abilities import revised
-from ..computed import refers_in_doppler as refers
-from ..remote import AllAtOnce, kept
-from ..rest import Answer, Rest, RestStore
+from ..computed import has_doppler_reference as refers
+from ..remote import BatchWriteMixin, find_ignored_writes
+from ..rest import RestClient, RestResponse, RestStore
 from ..store import Terms
 from .identity import DopplerIdentity
-from .names import ref_of, secret_of
-from .translate import STORE, parsed, translate
+from .names import decode_ref, encode_secret_name
+from .translate import STORE, parse_response, translate
 
 _STATIC: Final = {"include_dynamic_secrets": "false"}  # reading a dynamic secret would create it
 
 
-class DopplerStore(RestStore, AllAtOnce):
+class DopplerStore(RestStore, BatchWriteMixin):
     """Secrets of one config.
 
     Args:
@@ -38,28 +38,28 @@ class DopplerStore(RestStore, AllAtOnce):
 
     def __init__(self, place: str = "") -> None:
         self._identity = DopplerIdentity(place)
-        self._api = Rest(self._identity, parsed, translate)
+        self._api = RestClient(self._identity, parse_response, translate)
 
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        secret = secret_of(ref)
-        return _value((yield from self._values(terms, {"secrets": secret})).get(secret))
+        secret = encode_secret_name(ref)
+        return _extract_value((yield from self._values(terms, {"secrets": secret})).get(secret))
 
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        return self._infos(map(ref_of, (yield from self._names(terms))), service)
+        return self._infos(map(decode_ref, (yield from self._names(terms))), service)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         """One request, for the whole config."""
-        found: Several[Secret] = Several()
+        found: PartialValues[Secret] = PartialValues()
         for secret, entry in (yield from self._values(terms)).items():
-            ref = ref_of(secret)
+            ref = decode_ref(secret)
             if ref is None or ref.service != service or (names is not None and ref.name not in names):
                 continue
             try:
-                value = _value(entry)
+                value = _extract_value(entry)
             except AccessDeniedError as error:
                 found.unreadable[ref.name] = error
                 continue
@@ -68,16 +68,16 @@ class DopplerStore(RestStore, AllAtOnce):
         return found
 
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]:
-        written = {secret_of(ref): _written(value) for ref, value in values.items()}
+        written = {encode_secret_name(ref): _encode_value(value) for ref, value in values.items()}
         shown = yield from self._change(written, terms)
         now = {secret: raw for secret, entry in shown.items() if isinstance(raw := entry.get("raw"), str)}
-        return kept({secret_of(ref): ref for ref in values}, written, now, "Doppler")
+        return find_ignored_writes({encode_secret_name(ref): ref for ref in values}, written, now, "Doppler")
 
     def remove(self, refs: Sequence[Ref], terms: Terms) -> Flow[builtins.set[str]]:
-        there = {secret_of(ref) for ref in refs}.intersection((yield from self._names(terms)))
-        if there:
-            yield from self._change(dict.fromkeys(there), terms)
-        return there
+        existing = {encode_secret_name(ref) for ref in refs}.intersection((yield from self._names(terms)))
+        if existing:
+            yield from self._change(dict.fromkeys(existing), terms)
+        return existing
 
     # --- changes from a known state -----------------------------------------------------------
 
@@ -85,16 +85,16 @@ class DopplerStore(RestStore, AllAtOnce):
         """Doppler numbers a config's changes, and not those of a secret, so a secret's value identifies its state."""
         found = {}
         for secret, entry in (yield from self._values(terms)).items():
-            ref = ref_of(secret)
+            ref = decode_ref(secret)
             if ref is not None and ref.service == service:
-                found[ref.name] = yield from self._state(entry, terms)
+                found[ref.name] = yield from self._compute_revision(entry, terms)
         return {name: state for name, state in found.items() if state is not None}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Doppler makes a change only if the secret has the value that the request names."""
-        secret, text = secret_of(ref), None if value is None else _written(value)
+        secret, text = encode_secret_name(ref), None if value is None else _encode_value(value)
         before = (yield from self._values(terms, {"secrets": secret})).get(secret)
-        known = yield from self._state(before, terms)
+        known = yield from self._compute_revision(before, terms)
         if known != revision:
             raise revised(STORE, ref)
         change: dict[str, Any] = {"name": secret, "originalName": secret if known else None, "value": text}
@@ -104,14 +104,14 @@ class DopplerStore(RestStore, AllAtOnce):
             change["shouldDelete"] = True
         answer = yield from self._api.ask("POST", self._path("/secrets"), terms, {"change_requests": [change]})
         now = (yield from self._values(terms, {"secrets": secret})).get(secret)
-        state = yield from self._state(now, terms)
+        state = yield from self._compute_revision(now, terms)
         if (None if state is None else (now or {}).get("raw")) == text:  # also after an answer that got lost
             return state
-        if answer.done or state != revision:
+        if answer.ok or state != revision:
             raise revised(STORE, ref)
         raise translate(answer)
 
-    def _state(self, entry: Mapping[str, Any] | None, terms: Terms) -> Flow[str | None]:
+    def _compute_revision(self, entry: Mapping[str, Any] | None, terms: Terms) -> Flow[str | None]:
         """A text that identifies a secret's value, which cannot be guessed without the token."""
         if entry is None or not any(entry.values()):
             return None
@@ -140,9 +140,9 @@ class DopplerStore(RestStore, AllAtOnce):
         terms: Terms,
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
-    ) -> Flow[Answer]:
+    ) -> Flow[RestResponse]:
         answer = yield from self._api.ask(method, self._path(path, query), terms, body)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
         return answer
 
@@ -150,7 +150,7 @@ class DopplerStore(RestStore, AllAtOnce):
         return f"{path}?{urlencode({**self._identity.config(), **(query or {})})}"
 
 
-def _value(entry: Mapping[str, Any] | None) -> Secret | None:
+def _extract_value(entry: Mapping[str, Any] | None) -> Secret | None:
     """The value that a program would get; ``None`` for no entry, all of whose members may be null."""
     if entry is None or not any(entry.values()):
         return None
@@ -164,7 +164,7 @@ def _value(entry: Mapping[str, Any] | None) -> Secret | None:
     return Secret(computed if raw is None or refers(raw) else raw)
 
 
-def _written(value: Secret) -> str:
+def _encode_value(value: Secret) -> str:
     """
     Raises:
         ArgumentValueError: it would be read as another value.

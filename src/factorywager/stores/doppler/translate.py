@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from ...errors import AccessDeniedError, AuthenticationError, UnavailableError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "doppler"
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """An error that Doppler itself describes is final, as its command line has it (``IsRetry`` in ``pkg/http``)."""
-    found = Answer.of(status, raw)
+    found = RestResponse.parse(status, raw)
     return found._replace(final=status >= 500 and bool(raw) and found.kind != "NotJson")
 
 

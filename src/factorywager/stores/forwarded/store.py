@@ -15,7 +15,7 @@ from ...flow import Deadline, Flow, Work
 from ...model import Info, Ref, Secret
 from ...model.ref import is_reserved
 from ...model.settings import FORWARDED, SOCKET
-from ...model.several import Several
+from ...model.several import PartialValues
 from ...transports.sockets import dial_unix
 from ..store import Options, Terms
 from .protocol import MAX_REQUEST, MAX_RESPONSE, VersionError, decode_message, encode_message
@@ -124,7 +124,7 @@ def reject_write() -> NoReturn:
 
 
 def _parse_values(response: dict[str, Any]) -> dict[str, Secret]:
-    found: Several[Secret] = Several()
+    found: PartialValues[Secret] = PartialValues()
     for name, entry in response["values"].items():
         found[name] = Secret(b64decode(entry["value"], validate=True))
         found[name].expires = _parse_time(entry["expires"])

@@ -8,15 +8,15 @@ from typing import Final
 from ...errors import UnavailableError
 from ...flow import Flow
 from ..origin import parse_base_url
-from ..remote import KeptLogin
-from ..rest import Access
+from ..remote import CachedLogin
+from ..rest import RestAccess
 from ..store import Terms
 from .login import GoogleLogin
 from .translate import STORE
 
-_SERVICE: Final = "https://secretmanager.googleapis.com"
-_OWN_ENDPOINT: Final = "CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER"  # gcloud's
-_KEPT: Final = 60.0  # seconds; google-auth renews a token some minutes before its end
+_DEFAULT_URL: Final = "https://secretmanager.googleapis.com"
+_ENDPOINT_VARIABLE: Final = "CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER"  # gcloud's
+_LOGIN_TTL: Final = 60.0  # seconds; google-auth renews a token some minutes before its end
 
 
 class GoogleIdentity:
@@ -33,34 +33,34 @@ class GoogleIdentity:
         self._project = project
         self._login = GoogleLogin()
         self.client = self._login.client
-        self._kept = KeptLogin("the Google Cloud login", _KEPT, self._log_in)
+        self._cached_login = CachedLogin("the Google Cloud login", _LOGIN_TTL, self._log_in)
 
     def forget(self) -> None:
         """Look for credentials again at the next request."""
-        self._kept.forget()
+        self._cached_login.forget()
         self._login.forget()
 
     def where(self) -> str | None:
         """See `abilities.Remote`: the project, if more than the credentials names it."""
         return self._project or os.environ.get("GOOGLE_CLOUD_PROJECT") or None
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         """
         Raises:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: no project is named, or google-auth is not installed.
             ArgumentValueError: the configured endpoint cannot be used.
         """
-        return (yield from self._kept.get(terms))
+        return (yield from self._cached_login.get(terms))
 
-    def _log_in(self, terms: Terms) -> Flow[Access]:
+    def _log_in(self, terms: Terms) -> Flow[RestAccess]:
         found = yield from self._login.token(terms)
         project = self.where() or found.project
         if not project:
             hint = "specify the store as gcp://PROJECT, or set GOOGLE_CLOUD_PROJECT"
             raise UnavailableError("no Google Cloud project is configured", hint=hint, store=STORE)
-        service = os.environ.get(_OWN_ENDPOINT) or _SERVICE
+        service = os.environ.get(_ENDPOINT_VARIABLE) or _DEFAULT_URL
         url = parse_base_url(
-            service, "the Secret Manager endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT][/PATH]"
+            service, "the Secret Manager endpoint", f"set {_ENDPOINT_VARIABLE} to https://HOST[:PORT][/PATH]"
         )
-        return found.at(f"{url}/v1/projects/{project}")
+        return found.to_bearer(f"{url}/v1/projects/{project}")

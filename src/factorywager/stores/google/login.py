@@ -9,8 +9,8 @@ from typing import Any, Final
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow, Work
 from ...model.named_tuple import NamedTuple
-from ...transports.http import Client
-from ..rest import Bearer
+from ...transports.http import HttpClient
+from ..rest import BearerAccess
 from ..store import Terms
 from .translate import STORE
 
@@ -31,9 +31,9 @@ class GoogleToken(NamedTuple):
     project: str
     payer: str | None
 
-    def at(self, url: str) -> Bearer:
+    def to_bearer(self, url: str) -> BearerAccess:
         """The token, for a service at this address."""
-        return Bearer(self.token, url, {"x-goog-user-project": self.payer} if self.payer else {})
+        return BearerAccess(self.token, url, {"x-goog-user-project": self.payer} if self.payer else {})
 
 
 class GoogleLogin:
@@ -49,7 +49,7 @@ class GoogleLogin:
     def __init__(self, environment: Mapping[str, str] = os.environ) -> None:
         self._environment = environment
         authorities = environment.get("CLOUDSDK_CORE_CUSTOM_CA_CERTS_FILE") or None
-        self.client = Client(authorities=authorities, thorough=True)
+        self.client = HttpClient(authorities=authorities, thorough=True)
         self.forget()
 
     def forget(self) -> None:
@@ -62,10 +62,10 @@ class GoogleLogin:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: google-auth is not installed, or the login cannot be reached.
         """
-        found: GoogleToken = yield Work(self._found, terms.deadline, "the Google Cloud login did not finish")
+        found: GoogleToken = yield Work(self._fetch_token, terms.deadline, "the Google Cloud login did not finish")
         return found
 
-    def _found(self) -> GoogleToken:
+    def _fetch_token(self) -> GoogleToken:
         token = self._environment.get("CLOUDSDK_AUTH_ACCESS_TOKEN")
         if token:
             return GoogleToken(token, "", self._environment.get("CLOUDSDK_BILLING_QUOTA_PROJECT"))
@@ -73,16 +73,16 @@ class GoogleLogin:
             import google.auth
             from google.auth.exceptions import GoogleAuthError, TransportError
 
-            from .transport import Transport
+            from .transport import GoogleAuthTransport
         except ImportError:
-            from ...model.installation import with_extra
+            from ...model.installation import format_extra_hint
 
             raise UnavailableError(
                 "logging in to Google Cloud requires the google-auth package",
-                hint=f"set CLOUDSDK_AUTH_ACCESS_TOKEN, or {with_extra('gcp')}",
+                hint=f"set CLOUDSDK_AUTH_ACCESS_TOKEN, or {format_extra_hint('gcp')}",
                 store=STORE,
             ) from None
-        request = Transport(self.client)
+        request = GoogleAuthTransport(self.client)
         try:
             if self._credentials is None:
                 self._credentials = google.auth.default([CLOUD_PLATFORM], request=request)

@@ -12,40 +12,40 @@ from typing import Final
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of secrets that have no other one."""
 
-LONGEST: Final = 255
+MAX_NAME_LENGTH: Final = 255
 """Characters of an identifier."""
 
 _SLASH: Final = "--"
-_ODD: Final = re.compile("(?:[^A-Za-z0-9_-]|^-|-(?![A-Za-z0-9]))+")
-_CODED: Final = re.compile("-_((?:[0-9A-F]{2})+)_")
+_UNSAFE: Final = re.compile("(?:[^A-Za-z0-9_-]|^-|-(?![A-Za-z0-9]))+")
+_ESCAPE: Final = re.compile("-_((?:[0-9A-F]{2})+)_")
 
 
-def beginning_of(service: str) -> str:
+def encode_prefix(service: str) -> str:
     """The beginning of the identifiers of a service's secrets."""
-    return "" if service == TOP else _coded(service) + _SLASH
+    return "" if service == ROOT_SERVICE else _escape(service) + _SLASH
 
 
-def secret_of(ref: Ref) -> str:
+def encode_secret_name(ref: Ref) -> str:
     """The secret's identifier; no two entries have the same."""
-    return beginning_of(ref.service) + _coded(ref.name)
+    return encode_prefix(ref.service) + _escape(ref.name)
 
 
-def ref_of(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` if `secret_of` gives no entry that identifier."""
+def decode_ref(secret: str) -> Ref | None:
+    """The entry that a secret is; ``None`` if `encode_secret_name` gives no entry that identifier."""
     service, slash, name = secret.partition(_SLASH)
     try:
-        ref = Ref(_decoded(service), _decoded(name)) if slash else Ref(TOP, _decoded(secret))
+        ref = Ref(_unescape(service), _unescape(name)) if slash else Ref(ROOT_SERVICE, _unescape(secret))
     except UnicodeDecodeError:
         return None
-    return ref if Ref.possible(*ref) and secret_of(ref) == secret else None
+    return ref if Ref.possible(*ref) and encode_secret_name(ref) == secret else None
 
 
-def _coded(text: str) -> str:
-    return _ODD.sub(lambda found: f"-_{found[0].encode().hex().upper()}_", text)
+def _escape(text: str) -> str:
+    return _UNSAFE.sub(lambda found: f"-_{found[0].encode().hex().upper()}_", text)
 
 
-def _decoded(text: str) -> str:
-    return _CODED.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+def _unescape(text: str) -> str:
+    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)

@@ -19,18 +19,18 @@ from ...model import Info, Ref, Secret
 from ...model.info import Version
 from ...model.named_tuple import NamedTuple
 from ..abilities import revised
-from ..remote import Latest, OneByOne, WrittenAgain, each, pause
-from ..rest import Answer, Rest, RestStore
+from ..remote import ConcurrentBulkMixin, LatestVersions, RestoreByRewriteMixin, back_off, map_names
+from ..rest import RestClient, RestResponse, RestStore
 from ..store import PLAIN, Options, Terms
 from .identity import GoogleIdentity
-from .names import LONGEST, beginning_of, ref_of, secret_of
-from .translate import STORE, absent, parsed, translate
+from .names import MAX_NAME_LENGTH, decode_ref, encode_prefix, encode_secret_name
+from .translate import STORE, is_absent, parse_response, translate
 
 _PAGE: Final = 1000  # secrets of one request
-_TURNS: Final = 10  # polls of a secret that another program has created but not yet given a value
+_MAX_ATTEMPTS: Final = 10  # polls of a secret that another program has created but not yet given a value
 
 
-class _Numbered(NamedTuple):
+class _SecretVersion(NamedTuple):
     """A version of a secret.
 
     Attributes:
@@ -45,7 +45,7 @@ class _Numbered(NamedTuple):
         return f"{self.number}@{self.made}"
 
 
-class GoogleStore(RestStore, WrittenAgain, OneByOne):
+class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     """Secrets of one project.
 
     Args:
@@ -59,8 +59,8 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
     shares_places = False
 
     def __init__(self, project: str = "") -> None:
-        self._api = Rest(GoogleIdentity(project), parsed, translate)
-        self._latest: Latest[_Numbered] = Latest()
+        self._api = RestClient(GoogleIdentity(project), parse_response, translate)
+        self._latest: LatestVersions[_SecretVersion] = LatestVersions()
 
     # --- one entry ----------------------------------------------------------------------------
 
@@ -68,12 +68,12 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         return self._read(ref, "latest", terms)
 
     def _read(self, ref: Ref, version: str, terms: Terms) -> Flow[Secret | None]:
-        if len(secret_of(ref)) > LONGEST:
+        if len(encode_secret_name(ref)) > MAX_NAME_LENGTH:
             return None
         answer = yield from self._access(ref, version, terms)
         if version == "latest":
-            answer = (yield from self._later(ref, answer, terms)) or answer
-        if absent(answer):
+            answer = (yield from self._find_newer_version(ref, answer, terms)) or answer
+        if is_absent(answer):
             return None
         data = (answer.body.get("payload") or {}).get("data")
         if not isinstance(data, str):
@@ -81,60 +81,60 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         return Secret(base64.b64decode(data))
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
-        _named(ref)
+        _require_name(ref)
         _check_length(value)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        secret, payload = _named(ref), _written(value)
-        for _ in range(_TURNS):  # others may delete it meanwhile
-            if (yield from self._add(ref, payload, terms)).done:
+        secret, payload = _require_name(ref), _build_payload(value)
+        for _ in range(_MAX_ATTEMPTS):  # others may delete it meanwhile
+            if (yield from self._add_version(ref, payload, terms)).ok:
                 return
-            answer = yield from self._make(secret, terms)
+            answer = yield from self._create_secret(secret, terms)
         raise translate(answer)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         """Whoever creates the secret also adds its value. If no value appears soon, that process is assumed to have
         died, and this one adds its own.
         """
-        secret, payload = _named(ref), _written(value)
-        made = (yield from self._make(secret, terms)).done
+        secret, payload = _require_name(ref), _build_payload(value)
+        made = (yield from self._create_secret(secret, terms)).ok
         turn = 0
-        while not made and turn < _TURNS:
-            yield from pause(
+        while not made and turn < _MAX_ATTEMPTS:
+            yield from back_off(
                 turn, terms.deadline, "another process created this secret but has not added a value yet; try again"
             )
-            if (yield from self._state(ref, terms)) is not None:
+            if (yield from self._read_revision(ref, terms)) is not None:
                 return False
             turn += 1
-        answer = yield from self._add(ref, payload, terms)
-        if not answer.done:
+        answer = yield from self._add_version(ref, payload, terms)
+        if not answer.ok:
             raise translate(answer)
         return True
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the secret for good, with all its versions: Google keeps none of them."""
-        if len(secret_of(ref)) > LONGEST or (yield from self._state(ref, terms)) is None:
+        if len(encode_secret_name(ref)) > MAX_NAME_LENGTH or (yield from self._read_revision(ref, terms)) is None:
             return False
-        yield from self._ask("DELETE", f"/secrets/{secret_of(ref)}", terms)
+        yield from self._ask("DELETE", f"/secrets/{encode_secret_name(ref)}", terms)
         self._latest.forget(ref)
         return True
 
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        beginning = "" if service is None else beginning_of(service)
+        beginning = "" if service is None else encode_prefix(service)
         query = f"/secrets?pageSize={_PAGE}" + (f"&filter={quote(f'name:{beginning}')}" if beginning else "")
         found: set[Ref] = set()
         more = ""
         while True:
             answer = yield from self._ask("GET", f"{query}&pageToken={quote(more, safe='')}", terms)
-            refs = [ref_of(entry["name"].rpartition("/")[2]) for entry in answer.body.get("secrets") or ()]
+            refs = [decode_ref(entry["name"].rpartition("/")[2]) for entry in answer.body.get("secrets") or ()]
             found.update(ref for ref in refs if ref is not None and service in (None, ref.service))
             more = answer.body.get("nextPageToken") or ""
             if not more:
                 break
-        for ref in self._latest.beyond(service, found):
-            if (yield from self._state(ref, terms)) is not None:
+        for ref in self._latest.list_missing(service, found):
+            if (yield from self._read_revision(ref, terms)) is not None:
                 found.add(ref)
         return self._infos(found, service)
 
@@ -142,9 +142,9 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[builtins.list[Version]]:
         """The enabled versions; none of them is the current one if the last has been disabled or destroyed."""
-        secret = secret_of(ref)
+        secret = encode_secret_name(ref)
         found: dict[int, Mapping[str, Any]] = {}
-        more: str | None = "" if len(secret) <= LONGEST else None
+        more: str | None = "" if len(secret) <= MAX_NAME_LENGTH else None
         while more is not None:
             path = f"/secrets/{secret}/versions?pageSize={_PAGE}&pageToken={quote(more, safe='')}"
             body = (yield from self._ask("GET", path, terms)).body
@@ -164,95 +164,99 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         names = [info.name for info in (yield from self.list(service, terms))]
-        states = yield from each(names, lambda name: self._state(Ref(service, name), terms), terms, reads=True)
+        states = yield from map_names(
+            names, lambda name: self._read_revision(Ref(service, name), terms), terms, reads=True
+        )
         return {name: state for name, state in states.items() if state is not None}
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        """See `remote.LooksUp`."""
+        """See `remote.LooksUpRevision`."""
         number, _, made = (since or "").partition("@")
-        known = self._latest.of(ref)
+        known = self._latest.get(ref)
         if number.isdecimal() and (known is None or known.number < int(number)):
-            self._latest.note(ref, _Numbered(int(number), made))
-        return (yield from self._state(ref, terms))
+            self._latest.record(ref, _SecretVersion(int(number), made))
+        return (yield from self._read_revision(ref, terms))
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Google has no conditional write, so the revision is checked first. A value that another program writes in
         between becomes the previous version.
         """
         if value is not None:
-            _written(value)  # refused before anything is asked
-        if (yield from self._state(ref, terms)) != revision:
+            _build_payload(value)  # refused before anything is asked
+        if (yield from self._read_revision(ref, terms)) != revision:
             raise revised(self.name, ref)
         if value is None:
-            yield from self._ask("DELETE", f"/secrets/{_named(ref)}", terms)
+            yield from self._ask("DELETE", f"/secrets/{_require_name(ref)}", terms)
             self._latest.forget(ref)
             return None
         if revision is None:
             done = yield from self.create(ref, value, terms, PLAIN)
         else:
-            done = (yield from self._add(ref, _written(value), terms)).done
+            done = (yield from self._add_version(ref, _build_payload(value), terms)).ok
         if not done:
             raise revised(self.name, ref)
-        return (yield from self._state(ref, terms))
+        return (yield from self._read_revision(ref, terms))
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
         """Existing secrets only: a different service knows who may create new ones."""
         right = f"secretmanager.{'secrets.delete' if deletes else 'versions.add'}"
 
         def is_refused(name: str) -> Flow[bool]:
-            path = f"/secrets/{_named(Ref(service, name))}:testIamPermissions"
+            path = f"/secrets/{_require_name(Ref(service, name))}:testIamPermissions"
             answer = yield from self._ask("POST", path, terms, {"permissions": [right]})
-            return answer.done and right not in answer.body.get("permissions", ())
+            return answer.ok and right not in answer.body.get("permissions", ())
 
-        found = yield from each(names, is_refused, terms, reads=True)
+        found = yield from map_names(names, is_refused, terms, reads=True)
         return {name for name, refused in found.items() if refused}
 
-    def _state(self, ref: Ref, terms: Terms) -> Flow[str | None]:
+    def _read_revision(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """A text that identifies the last version; ``None`` if there is none that can be read."""
-        answer = yield from self._ask("GET", f"/secrets/{_named(ref)}/versions/latest", terms)
-        if (yield from self._later(ref, answer, terms)) is not None and (written := self._latest.of(ref)) is not None:
+        answer = yield from self._ask("GET", f"/secrets/{_require_name(ref)}/versions/latest", terms)
+        if (yield from self._find_newer_version(ref, answer, terms)) is not None and (
+            written := self._latest.get(ref)
+        ) is not None:
             return written.state
-        return _version(answer).state if answer.body.get("state") == "ENABLED" else None
+        return _parse_version(answer).state if answer.body.get("state") == "ENABLED" else None
 
     # --- the service --------------------------------------------------------------------------
 
-    def _access(self, ref: Ref, version: str, terms: Terms) -> Flow[Answer]:
-        return self._ask("GET", f"/secrets/{secret_of(ref)}/versions/{version}:access", terms)
+    def _access(self, ref: Ref, version: str, terms: Terms) -> Flow[RestResponse]:
+        return self._ask("GET", f"/secrets/{encode_secret_name(ref)}/versions/{version}:access", terms)
 
-    def _later(self, ref: Ref, latest: Answer, terms: Terms) -> Flow[Answer | None]:
+    def _find_newer_version(self, ref: Ref, latest: RestResponse, terms: Terms) -> Flow[RestResponse | None]:
         """The version that is known here, if Google's answer about the last one is from before it.
 
         If Google has no such secret, another program may just have written its first versions.
         """
-        written = self._latest.of(ref)
+        written = self._latest.get(ref)
         if written is None and latest.kind == "NOT_FOUND":
-            return (yield from self._first(ref, terms))
-        if written is None or (latest.done and _version(latest).number >= written.number):
+            return (yield from self._scan_versions(ref, terms))
+        if written is None or (latest.ok and _parse_version(latest).number >= written.number):
             return None
         answer = yield from self._access(ref, str(written.number), terms)
-        if answer.done:
+        if answer.ok:
             return answer
         self._latest.forget(ref)  # the secret was deleted, or this version disabled
         return None
 
-    def _first(self, ref: Ref, terms: Terms) -> Flow[Answer | None]:
+    def _scan_versions(self, ref: Ref, terms: Terms) -> Flow[RestResponse | None]:
         """The last of the versions from the first on; ``None`` if there is none."""
         found = None
         number = 1
-        while (answer := (yield from self._access(ref, str(number), terms))).done:
+        while (answer := (yield from self._access(ref, str(number), terms))).ok:
             found = answer
-            self._latest.note(ref, _Numbered(number, ""))
+            self._latest.record(ref, _SecretVersion(number, ""))
             number += 1
         return found
 
-    def _add(self, ref: Ref, payload: Mapping[str, Any], terms: Terms) -> Flow[Answer]:
+    def _add_version(self, ref: Ref, payload: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Add a version; the answer shows whether there is such a secret."""
-        answer = yield from self._ask("POST", f"/secrets/{secret_of(ref)}:addVersion", terms, payload)
-        if answer.done:
-            self._latest.note(ref, _version(answer))
+        answer = yield from self._ask("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
+        if answer.ok:
+            self._latest.record(ref, _parse_version(answer))
         return answer
 
-    def _make(self, secret: str, terms: Terms) -> Flow[Answer]:
+    def _create_secret(self, secret: str, terms: Terms) -> Flow[RestResponse]:
         """Make a secret without a value; the answer shows whether it is new.
 
         Raises:
@@ -268,18 +272,18 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
             )
         return answer
 
-    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[Answer]:
+    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
         """The service's answer, also if there is no such secret, or already one."""
         answer = yield from self._api.ask(method, path, terms, body)
-        if answer.done or absent(answer) or answer.kind == "ALREADY_EXISTS":
+        if answer.ok or is_absent(answer) or answer.kind == "ALREADY_EXISTS":
             return answer
         raise translate(answer)
 
 
-def _version(answer: Answer) -> _Numbered:
+def _parse_version(answer: RestResponse) -> _SecretVersion:
     """The version that an answer is about; 0 if it names none."""
     number = str(answer.body.get("name")).rpartition("/")[2]
-    return _Numbered(int(number) if number.isdecimal() else 0, str(answer.body.get("createTime")))
+    return _SecretVersion(int(number) if number.isdecimal() else 0, str(answer.body.get("createTime")))
 
 
 def _check_length(value: Secret) -> None:
@@ -296,20 +300,20 @@ def _check_length(value: Secret) -> None:
             )
 
 
-def _written(value: Secret) -> dict[str, Any]:
+def _build_payload(value: Secret) -> dict[str, Any]:
     _check_length(value)
     with value.bytes as view:
         return {"payload": {"data": base64.b64encode(view).decode()}}
 
 
-def _named(ref: Ref) -> str:
+def _require_name(ref: Ref) -> str:
     """
     Raises:
         ArgumentValueError: the name is longer than an identifier can be.
     """
-    secret = secret_of(ref)
-    if len(secret) > LONGEST:
+    secret = encode_secret_name(ref)
+    if len(secret) > MAX_NAME_LENGTH:
         raise ArgumentValueError(
-            f"name too long: Secret Manager allows {LONGEST} characters for the service and name combined"
+            f"name too long: Secret Manager allows {MAX_NAME_LENGTH} characters for the service and name combined"
         )
     return secret

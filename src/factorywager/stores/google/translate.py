@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from ...errors import AccessDeniedError, AuthenticationError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "gcp"
-UNKNOWN_LOGIN: Final = (
+UNAUTHENTICATED_ERROR: Final = (
     AuthenticationError,
     "Google Cloud rejected your credentials",
     "run `gcloud auth application-default login`",
@@ -16,11 +16,11 @@ UNKNOWN_LOGIN: Final = (
 """The meaning of ``UNAUTHENTICATED``, for every service."""
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
-    return Answer.of(status, raw, lambda error: error.get("status"))
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
+    return RestResponse.parse(status, raw, lambda error: error.get("status"))
 
 
-def absent(found: Answer) -> bool:
+def is_absent(found: RestResponse) -> bool:
     """Whether there is no such secret, or its last version has been disabled or destroyed."""
     return found.kind in ("NOT_FOUND", "FAILED_PRECONDITION")
 
@@ -29,7 +29,7 @@ translate: Final = ServiceErrors(
     STORE,
     "Secret Manager",
     {
-        "UNAUTHENTICATED": UNKNOWN_LOGIN,
+        "UNAUTHENTICATED": UNAUTHENTICATED_ERROR,
         "PERMISSION_DENIED": (
             AccessDeniedError,
             "permission denied by the project's IAM policies",

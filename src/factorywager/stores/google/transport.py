@@ -1,4 +1,4 @@
-"""`Transport`: google-auth's requests, over the connections of the store and the proxy of the environment.
+"""`GoogleAuthTransport`: google-auth's requests, over the connections of the store and the proxy of the environment.
 
 Its own transports need `requests`, or urllib3 and `packaging`.
 """
@@ -13,13 +13,13 @@ from google.auth.transport import Request, Response
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline
-from ...transports.http import Client, Http, Reply
+from ...transports.http import HttpClient, HttpRequest, HttpResponse
 
 _TIMEOUT: Final = 120.0  # seconds, as google-auth's transports have it
 
 
-class _Answer(Response):
-    def __init__(self, reply: Reply) -> None:
+class _AuthResponse(Response):
+    def __init__(self, reply: HttpResponse) -> None:
         self._reply = reply
 
     @property
@@ -35,10 +35,10 @@ class _Answer(Response):
         return bytes(self._reply.body)
 
 
-class Transport(Request):
+class GoogleAuthTransport(Request):
     """A `google.auth.transport.Request` that uses the store's HTTP client."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: HttpClient) -> None:
         self._client = client
 
     def __call__(
@@ -49,10 +49,12 @@ class Transport(Request):
         headers: Mapping[str, str] | None = None,
         timeout: float | None = None,
         **_: Any,
-    ) -> _Answer:
+    ) -> _AuthResponse:
         given = body.encode() if isinstance(body, str) else body
         deadline = Deadline(timeout or _TIMEOUT)
         try:
-            return _Answer(Http(self._client, method, url, deadline, headers=headers, body=given).perform())
+            return _AuthResponse(
+                HttpRequest(self._client, method, url, deadline, headers=headers, body=given).perform()
+            )
         except FactoryWagerError as error:
             raise TransportError(error.message) from None  # type: ignore[no-untyped-call]

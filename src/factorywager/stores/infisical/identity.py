@@ -8,16 +8,16 @@ from typing import Final
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
-from ...transports.http import Client, Http
+from ...transports.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
-from ..remote import KeptLogin, Quiet
-from ..rest import Access, Bearer, settled
+from ..remote import CachedLogin, Throttle
+from ..rest import BearerAccess, RestAccess, send_unauthenticated
 from ..store import Terms
-from .translate import STORE, parsed, translate
+from .translate import STORE, parse_response, translate
 
-_SERVICE: Final = "https://app.infisical.com"
-_ENVIRONMENT: Final = "dev"  # that of their command line, too
-_KEPT: Final = 3000.0  # seconds; a token that ends before is refused, and then there is a new login
+_DEFAULT_URL: Final = "https://app.infisical.com"
+_DEFAULT_ENVIRONMENT: Final = "dev"  # that of their command line, too
+_LOGIN_TTL: Final = 3000.0  # seconds; a token that ends before is refused, and then there is a new login
 
 
 class InfisicalIdentity:
@@ -32,27 +32,27 @@ class InfisicalIdentity:
     """
 
     def __init__(self, place: str) -> None:
-        self._place = place
-        self._kept = KeptLogin("the Infisical login", _KEPT, self._log_in)
-        self.client = Client()
-        self._quiet = Quiet()
+        self._address = place
+        self._cached_login = CachedLogin("the Infisical login", _LOGIN_TTL, self._log_in)
+        self.client = HttpClient()
+        self._throttle = Throttle()
 
     def forget(self) -> None:
         """Log in again at the next request."""
-        self._kept.forget()
+        self._cached_login.forget()
 
     def where(self) -> str:
         """See `abilities.Remote`."""
         folder = self.folder()
         return f"{self._url()}/{folder['projectId']}/{folder['environment']}{folder['secretPath']}"
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         """
         Raises:
             AuthenticationError: there are no credentials, or they are refused.
             ArgumentValueError: the configured host cannot be used.
         """
-        return (yield from self._kept.get(terms))
+        return (yield from self._cached_login.get(terms))
 
     def folder(self) -> dict[str, str]:
         """The parameters of each request that name the folder.
@@ -60,46 +60,46 @@ class InfisicalIdentity:
         Raises:
             UnavailableError: no project is named.
         """
-        project, _, rest = self._place.partition("/")
+        project, _, rest = self._address.partition("/")
         environment, _, path = rest.partition("/")
         project = project or os.environ.get("INFISICAL_PROJECT_ID", "")
         if not project:
             hint = "specify the store as infisical://PROJECT/ENVIRONMENT, or set INFISICAL_PROJECT_ID"
             raise UnavailableError("no Infisical project is configured", hint=hint, store=STORE)
-        return {"projectId": project, "environment": environment or _ENVIRONMENT, "secretPath": f"/{path}"}
+        return {"projectId": project, "environment": environment or _DEFAULT_ENVIRONMENT, "secretPath": f"/{path}"}
 
     def _url(self) -> str:
-        host = os.environ.get("INFISICAL_DOMAIN") or os.environ.get("INFISICAL_API_URL") or _SERVICE
+        host = os.environ.get("INFISICAL_DOMAIN") or os.environ.get("INFISICAL_API_URL") or _DEFAULT_URL
         hint = "set INFISICAL_DOMAIN to https://HOST[:PORT][/PATH]"
         return parse_base_url(host.rstrip("/").removesuffix("/api"), "the Infisical URL", hint)
 
-    def _log_in(self, terms: Terms) -> Flow[Access]:
+    def _log_in(self, terms: Terms) -> Flow[RestAccess]:
         url = self._url()
         token = os.environ.get("INFISICAL_TOKEN") or (yield from self._token(url, terms))
-        return Bearer(token, f"{url}/api")
+        return BearerAccess(token, f"{url}/api")
 
     def _token(self, url: str, terms: Terms) -> Flow[str]:
         """Universal Auth."""
         client = os.environ.get("INFISICAL_UNIVERSAL_AUTH_CLIENT_ID")
         secret = os.environ.get("INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET")
         if not client or not secret:
-            raise _refused("no Infisical credentials found")
+            raise _make_login_error("no Infisical credentials found")
         body = json.dumps({"clientId": client, "clientSecret": secret}).encode()
 
-        def request() -> Http:
+        def request() -> HttpRequest:
             path = f"{url}/api/v1/auth/universal-auth/login"
             kind = {"Content-Type": "application/json"}
-            return Http(self.client, "POST", path, terms.deadline, headers=kind, body=body)
+            return HttpRequest(self.client, "POST", path, terms.deadline, headers=kind, body=body)
 
-        answer = yield from settled(request, parsed, terms, self._quiet, translate)
+        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
         found = answer.body.get("accessToken")
         if not isinstance(found, str):
-            raise _refused(
+            raise _make_login_error(
                 "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", answer.rejection
             )
         return found
 
 
-def _refused(message: str, code: str | None = None) -> AuthenticationError:
+def _make_login_error(message: str, code: str | None = None) -> AuthenticationError:
     hint = "set INFISICAL_TOKEN, or INFISICAL_UNIVERSAL_AUTH_CLIENT_ID and INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET"
     return AuthenticationError(message, hint=hint, store=STORE, native=code)

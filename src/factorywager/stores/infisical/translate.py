@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from ...errors import AccessDeniedError, AuthenticationError, UnavailableError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "infisical"
 NO_ROUTE: Final = "NoRoute"
@@ -14,12 +14,12 @@ NO_ROUTE: Final = "NoRoute"
 _NO_ROUTE: Final = re.compile(rb'"message" *: *"Route ')  # Fastify's text
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
-    answer = Answer.of(status, raw)
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
+    answer = RestResponse.parse(status, raw)
     return answer._replace(kind=NO_ROUTE) if status == 404 and _NO_ROUTE.search(raw) else answer
 
 
-def hidden() -> AccessDeniedError:
+def make_hidden_value_error() -> AccessDeniedError:
     """The error for a secret that is described, and not read."""
     return AccessDeniedError(
         "permission denied: your Infisical identity can list this secret but cannot read its value",

@@ -10,8 +10,8 @@ from ...errors import FactoryWagerError
 from ...flow import Flow
 from ..abilities import Diagnosis
 from .frameworks import Frameworks
-from .pool import Pool
-from .translate import MEANINGS, check
+from .pool import ReleasePool
+from .translate import ERROR_SPECS, check_status
 
 _UNLOCKED: Final = 1  # kSecUnlockStateStatus
 _SIGNING_INFORMATION: Final = 2  # kSecCSSigningInformation
@@ -54,31 +54,31 @@ class ProgramSignature(NamedTuple):
     ad_hoc: bool
 
 
-def default_keychain(frameworks: Frameworks) -> DefaultKeychain:
+def find_default_keychain(frameworks: Frameworks) -> DefaultKeychain:
     """The default keychain.
 
     Raises:
         UnavailableError: there is no default keychain.
     """
-    with Pool(frameworks) as pool:
+    with ReleasePool(frameworks) as pool:
         found = c_void_p()
-        check(frameworks.sec.SecKeychainCopyDefault(byref(found)))
+        check_status(frameworks.sec.SecKeychainCopyDefault(byref(found)))
         keychain = pool.own(found.value)
-        check(frameworks.sec.SecKeychainCopySearchList(byref(found)))
+        check_status(frameworks.sec.SecKeychainCopySearchList(byref(found)))
         listed = keychain in pool.read_array(pool.own(found.value))
         status = c_uint32()
-        check(frameworks.sec.SecKeychainGetStatus(keychain, byref(status)))
+        check_status(frameworks.sec.SecKeychainGetStatus(keychain, byref(status)))
         return DefaultKeychain(pool.read_path(keychain), bool(status.value & _UNLOCKED), listed)
 
 
-def signature(frameworks: Frameworks) -> ProgramSignature:
+def read_signature(frameworks: Frameworks) -> ProgramSignature:
     """The signature of the code that this process runs."""
     cf, constant = frameworks.cf, frameworks.constant
-    with Pool(frameworks) as pool:
+    with ReleasePool(frameworks) as pool:
         code, information = c_void_p(), c_void_p()
-        check(frameworks.sec.SecCodeCopySelf(0, byref(code)))
+        check_status(frameworks.sec.SecCodeCopySelf(0, byref(code)))
         own = pool.own(code.value)
-        check(frameworks.sec.SecCodeCopySigningInformation(own, _SIGNING_INFORMATION, byref(information)))
+        check_status(frameworks.sec.SecCodeCopySigningInformation(own, _SIGNING_INFORMATION, byref(information)))
         known = pool.own(information.value)
 
         def text(name: str) -> str | None:
@@ -110,16 +110,16 @@ def examine(ask: Callable[[Callable[[Frameworks], Diagnosis]], Flow[Diagnosis]])
 
 
 def _keychain_finding(frameworks: Frameworks) -> Diagnosis:
-    keychain = default_keychain(frameworks)
+    keychain = find_default_keychain(frameworks)
     if not keychain.unlocked:
-        return Diagnosis("note", "default keychain", f"{keychain.path} is locked", MEANINGS[-25308].hint)
+        return Diagnosis("note", "default keychain", f"{keychain.path} is locked", ERROR_SPECS[-25308].hint)
     if not keychain.listed:
         return Diagnosis("note", "default keychain", f"{keychain.path} is not in the search list", _LIST_HINT)
     return Diagnosis("ok", "default keychain", f"{keychain.path} is unlocked")
 
 
 def _signature_finding(frameworks: Frameworks) -> Diagnosis:
-    found = signature(frameworks)
+    found = read_signature(frameworks)
     if found.identifier is None:
         return Diagnosis("note", "signature", "this Python is not signed", _SEALED_HINT)
     if found.ad_hoc:

@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any, Final
 
 from ...errors import PlatformError, UnavailableError
-from .interaction import Interaction
+from .interaction import DialogGate
 from .translate import STORE
 
 # Absolute, on a volume that macOS seals: nothing in the environment can replace these libraries.
@@ -97,8 +97,8 @@ class Frameworks:
 
     def __init__(self, core_foundation: str, security: str) -> None:
         try:
-            self.cf = _typed(core_foundation, _CORE_FOUNDATION)
-            self.sec = _typed(security, _SECURITY)
+            self.cf = _load_library(core_foundation, _CORE_FOUNDATION)
+            self.sec = _load_library(security, _SECURITY)
             self.key_callbacks = _address(self.cf, "kCFTypeDictionaryKeyCallBacks")
             self.value_callbacks = _address(self.cf, "kCFTypeDictionaryValueCallBacks")
             self.array_callbacks = _address(self.cf, "kCFTypeArrayCallBacks")
@@ -110,7 +110,7 @@ class Frameworks:
                 store=STORE,
                 native=type(error).__name__,
             ) from None
-        self.interaction = Interaction(self.sec)
+        self.interaction = DialogGate(self.sec)
         self._pid = os.getpid()
 
     def constant(self, name: str) -> int:
@@ -140,7 +140,7 @@ def load(core_foundation: str, security: str) -> Frameworks:
     return Frameworks(core_foundation, security)
 
 
-def _typed(path: str, functions: dict[str, tuple[Any, ...]]) -> ctypes.CDLL:
+def _load_library(path: str, functions: dict[str, tuple[Any, ...]]) -> ctypes.CDLL:
     library = ctypes.CDLL(path)
     for name, (result, *arguments) in functions.items():
         function = getattr(library, name)

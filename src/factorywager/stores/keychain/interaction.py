@@ -13,13 +13,13 @@ from contextlib import contextmanager
 from ctypes import CDLL, byref, c_ubyte
 from typing import TYPE_CHECKING
 
-from .translate import check
+from .translate import check_status
 
 if TYPE_CHECKING:
     from ..store import Terms
 
 
-class Interaction:
+class DialogGate:
     """Serializes calls that may prompt, and lets calls that may not prompt run concurrently.
 
     Calls that may prompt run one at a time, because a person answers one dialog at a time, and the first answer often
@@ -34,7 +34,7 @@ class Interaction:
         self._before = True
 
     @contextmanager
-    def during(self, terms: Terms) -> Iterator[None]:
+    def admit(self, terms: Terms) -> Iterator[None]:
         """A context for the length of one call.
 
         Raises:
@@ -65,15 +65,15 @@ class Interaction:
                 self._prompting = True
                 return
             if self._silent == 0:
-                self._before = self.allowed()
+                self._before = self.is_allowed()
                 self._allow(False)
             self._silent += 1
 
-    def allowed(self) -> bool:
+    def is_allowed(self) -> bool:
         """Whether a dialog may appear now."""
         allowed = c_ubyte()
-        check(self._security.SecKeychainGetUserInteractionAllowed(byref(allowed)))
+        check_status(self._security.SecKeychainGetUserInteractionAllowed(byref(allowed)))
         return bool(allowed.value)
 
     def _allow(self, allowed: bool) -> None:
-        check(self._security.SecKeychainSetUserInteractionAllowed(allowed))
+        check_status(self._security.SecKeychainSetUserInteractionAllowed(allowed))

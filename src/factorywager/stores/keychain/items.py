@@ -1,4 +1,4 @@
-"""`Items`: the generic passwords of the user's keychains, through ``SecItem…``; every method blocks.
+"""`KeychainItems`: the generic passwords of the user's keychains, through ``SecItem…``; every method blocks.
 
 The entries are Bun's own (semantics §2): ``kSecAttrService`` is the service, ``kSecAttrAccount`` the name, the data
 UTF-8.  New entries go to the default keychain, which is the login keychain unless the user changed it; existing ones
@@ -18,8 +18,17 @@ from typing import TYPE_CHECKING
 from ...errors import StoreError
 from ...model import Info, Ref, Secret
 from .frameworks import Frameworks
-from .pool import Pool
-from .translate import DUPLICATE_ITEM, ITEM_NOT_FOUND, NO_DEFAULT_KEYCHAIN, READ_ONLY, STORE, SUCCESS, check, translate
+from .pool import ReleasePool
+from .translate import (
+    DUPLICATE_ITEM,
+    ITEM_NOT_FOUND,
+    NO_DEFAULT_KEYCHAIN,
+    READ_ONLY,
+    STORE,
+    SUCCESS,
+    check_status,
+    translate,
+)
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -29,25 +38,27 @@ Paths = list[str]
 Keychains = list[int]
 
 
-class Items:
+class KeychainItems:
     """Operations on entries.  Every method raises the `StoreError` of its status.
 
     Args:
-        frameworks: already within an `Interaction.during`.
+        frameworks: already within an `DialogGate.admit`.
     """
 
     def __init__(self, frameworks: Frameworks) -> None:
         self._frameworks = frameworks
 
     def get(self, ref: Ref) -> Secret | None:
-        with Pool(self._frameworks) as pool:
-            data = self._find(pool, self._entry(pool, ref.service, ref.name), "kSecReturnData", "kSecMatchLimitOne")
+        with ReleasePool(self._frameworks) as pool:
+            data = self._find(
+                pool, self._build_query(pool, ref.service, ref.name), "kSecReturnData", "kSecMatchLimitOne"
+            )
             return None if data is None else pool.secret(data)
 
     def exists(self, ref: Ref) -> bool:
         """Whether there is such an entry.  It needs no dialog, because it reads attributes only."""
-        with Pool(self._frameworks) as pool:
-            entry = self._entry(pool, ref.service, ref.name)
+        with ReleasePool(self._frameworks) as pool:
+            entry = self._build_query(pool, ref.service, ref.name)
             return self._find(pool, entry, "kSecReturnAttributes", "kSecMatchLimitOne") is not None
 
     def add(self, ref: Ref, value: Secret, unrestricted: bool) -> bool:
@@ -57,15 +68,15 @@ class Items:
             UnavailableError: there is no default keychain.  ``SecItemAdd`` would want to make one in a dialog.
         """
         constant, sec = self._frameworks.constant, self._frameworks.sec
-        with Pool(self._frameworks) as pool:
+        with ReleasePool(self._frameworks) as pool:
             default = c_void_p()
-            check(sec.SecKeychainCopyDefault(byref(default)))
-            check(sec.SecKeychainGetStatus(pool.own(default.value), byref(c_uint32())))
-            attributes = self._entry(pool, ref.service, ref.name)
+            check_status(sec.SecKeychainCopyDefault(byref(default)))
+            check_status(sec.SecKeychainGetStatus(pool.own(default.value), byref(c_uint32())))
+            attributes = self._build_query(pool, ref.service, ref.name)
             attributes[constant("kSecValueData")] = pool.data(value)
             if unrestricted:
-                attributes[constant("kSecAttrAccess")] = _unrestricted_access(pool, self._frameworks, ref)
-            return self._happened(sec.SecItemAdd(pool.dictionary(attributes), None), unless=DUPLICATE_ITEM)
+                attributes[constant("kSecAttrAccess")] = _create_unrestricted_access(pool, self._frameworks, ref)
+            return self._check_status(sec.SecItemAdd(pool.dictionary(attributes), None), unless=DUPLICATE_ITEM)
 
     def update(self, ref: Ref, value: Secret) -> bool:
         """Replace the value that `get` reads.
@@ -74,15 +85,15 @@ class Items:
             ``False`` if there is no entry, or only one that this user may not change, as in the system's keychain, and
             that a new one will hide.
         """
-        with Pool(self._frameworks) as pool:
+        with ReleasePool(self._frameworks) as pool:
             changes = pool.dictionary({self._frameworks.constant("kSecValueData"): pool.data(value)})
             keychains, default = self._keychains(pool)
             for at, keychain in enumerate(keychains):
-                query = self._in(pool, [keychain], self._entry(pool, ref.service, ref.name))
+                query = self._limit_to_keychains(pool, [keychain], self._build_query(pool, ref.service, ref.name))
                 status = self._frameworks.sec.SecItemUpdate(pool.dictionary(query), changes)
                 if status in READ_ONLY and default in keychains[:at]:
                     return False
-                if self._happened(status, unless=ITEM_NOT_FOUND):
+                if self._check_status(status, unless=ITEM_NOT_FOUND):
                     return True
             return False
 
@@ -93,11 +104,11 @@ class Items:
             The paths of the keychains that had it.
         """
         deleted: Paths = []
-        with Pool(self._frameworks) as pool:
+        with ReleasePool(self._frameworks) as pool:
             for keychain in reversed(self._keychains(pool)[0]):
-                query = self._in(pool, [keychain], self._entry(pool, ref.service, ref.name))
+                query = self._limit_to_keychains(pool, [keychain], self._build_query(pool, ref.service, ref.name))
                 try:
-                    if self._happened(
+                    if self._check_status(
                         self._frameworks.sec.SecItemDelete(pool.dictionary(query)), unless=ITEM_NOT_FOUND
                     ):
                         deleted.append(pool.read_path(keychain))
@@ -113,19 +124,21 @@ class Items:
         An item without a service or an account, as other programs make them, is not an entry and is left out.  If
         several keychains have the same entry, the first is the one that `get` reads.
         """
-        with Pool(self._frameworks) as pool:
-            found = self._find(pool, self._entry(pool, service, None), "kSecReturnAttributes", "kSecMatchLimitAll")
+        with ReleasePool(self._frameworks) as pool:
+            found = self._find(
+                pool, self._build_query(pool, service, None), "kSecReturnAttributes", "kSecMatchLimitAll"
+            )
             if found is None:
                 return []
             pool.expect(found, "CFArray")
             infos: dict[Ref, Info] = {}
-            for info in self._described(pool, found):
+            for info in self._read_infos(pool, found):
                 infos.setdefault(Ref(info.service, info.name), info)
             return [infos[ref] for ref in sorted(infos)]
 
     # --- within -------------------------------------------------------------------------------
 
-    def _entry(self, pool: Pool, service: str | None, name: str | None) -> dict[int, int]:
+    def _build_query(self, pool: ReleasePool, service: str | None, name: str | None) -> dict[int, int]:
         """The query for one entry, or for several."""
         constant = self._frameworks.constant
         entry = {constant("kSecClass"): constant("kSecClassGenericPassword")}
@@ -135,40 +148,40 @@ class Items:
             entry[constant("kSecAttrAccount")] = pool.text(name)
         return entry
 
-    def _keychains(self, pool: Pool) -> tuple[Keychains, int | None]:
+    def _keychains(self, pool: ReleasePool) -> tuple[Keychains, int | None]:
         """The keychains that are searched, in order, and the default one.
 
         They are the user's search list and, after them, the default keychain, which need not be there: new entries go
         to it all the same (``DLDBListCFPref.cpp``).  Security has one object for each keychain.
         """
         sec, found = self._frameworks.sec, c_void_p()
-        check(sec.SecKeychainCopySearchList(byref(found)))
+        check_status(sec.SecKeychainCopySearchList(byref(found)))
         keychains = pool.read_array(pool.own(found.value))
-        if not self._happened(sec.SecKeychainCopyDefault(byref(found)), unless=NO_DEFAULT_KEYCHAIN):
+        if not self._check_status(sec.SecKeychainCopyDefault(byref(found)), unless=NO_DEFAULT_KEYCHAIN):
             return keychains, None
         default = pool.own(found.value)
         return keychains if default in keychains else [*keychains, default], default
 
-    def _in(self, pool: Pool, keychains: Keychains, query: dict[int, int]) -> dict[int, int]:
+    def _limit_to_keychains(self, pool: ReleasePool, keychains: Keychains, query: dict[int, int]) -> dict[int, int]:
         return query | {self._frameworks.constant("kSecMatchSearchList"): pool.array(keychains)}
 
-    def _find(self, pool: Pool, entry: dict[int, int], wanted: str, limit: str) -> int | None:
+    def _find(self, pool: ReleasePool, entry: dict[int, int], wanted: str, limit: str) -> int | None:
         constant = self._frameworks.constant
-        query = self._in(pool, self._keychains(pool)[0], entry)
+        query = self._limit_to_keychains(pool, self._keychains(pool)[0], entry)
         query |= {constant(wanted): self._frameworks.true, constant("kSecMatchLimit"): constant(limit)}
         result = c_void_p()
         status = self._frameworks.sec.SecItemCopyMatching(pool.dictionary(query), byref(result))
-        return pool.own(result.value) if self._happened(status, unless=ITEM_NOT_FOUND) else None
+        return pool.own(result.value) if self._check_status(status, unless=ITEM_NOT_FOUND) else None
 
-    def _happened(self, status: int, *, unless: int) -> bool:
+    def _check_status(self, status: int, *, unless: int) -> bool:
         if status in (SUCCESS, unless):
             return status == SUCCESS
-        with Pool(self._frameworks) as pool:
+        with ReleasePool(self._frameworks) as pool:
             words = self._frameworks.sec.SecCopyErrorMessageString(status, None)
             text = pool.read_text(pool.own(words)) if words else ""
-        raise translate(status, text, silent=not self._frameworks.interaction.allowed())
+        raise translate(status, text, silent=not self._frameworks.interaction.is_allowed())
 
-    def _described(self, pool: Pool, array: int) -> Iterator[Info]:
+    def _read_infos(self, pool: ReleasePool, array: int) -> Iterator[Info]:
         cf, constant = self._frameworks.cf, self._frameworks.constant
         for item in pool.read_array(array):
             pool.expect(item, "CFDictionary")
@@ -176,11 +189,11 @@ class Items:
             name = cf.CFDictionaryGetValue(item, constant("kSecAttrAccount"))
             if not (pool.is_a(service, "CFString") and pool.is_a(name, "CFString")):
                 continue
-            created = self._moment(pool, cf.CFDictionaryGetValue(item, constant("kSecAttrCreationDate")))
-            modified = self._moment(pool, cf.CFDictionaryGetValue(item, constant("kSecAttrModificationDate")))
+            created = self._read_date(pool, cf.CFDictionaryGetValue(item, constant("kSecAttrCreationDate")))
+            modified = self._read_date(pool, cf.CFDictionaryGetValue(item, constant("kSecAttrModificationDate")))
             yield Info(pool.read_text(service), pool.read_text(name), STORE, created, modified)
 
-    def _moment(self, pool: Pool, date: int | None) -> datetime | None:
+    def _read_date(self, pool: ReleasePool, date: int | None) -> datetime | None:
         """A CFDate as a time; it counts seconds since 2001 (CFDate.h)."""
         if not pool.is_a(date, "CFDate"):
             return None
@@ -189,7 +202,7 @@ class Items:
         return datetime(2001, 1, 1, tzinfo=UTC) + timedelta(seconds=self._frameworks.cf.CFDateGetAbsoluteTime(date))
 
 
-def _unrestricted_access(pool: Pool, frameworks: Frameworks, ref: Ref) -> int:
+def _create_unrestricted_access(pool: ReleasePool, frameworks: Frameworks, ref: Ref) -> int:
     """A SecAccess under which any program may decrypt the entry, as Bun's ``allowUnrestrictedAccess`` makes it.
 
     ``SecAccessCreate`` with no list of trusted applications trusts the program that calls it, and with an empty list
@@ -207,9 +220,9 @@ def _unrestricted_access(pool: Pool, frameworks: Frameworks, ref: Ref) -> int:
     sec = frameworks.sec
     label = pool.text(str(ref))  # the entry's name in a dialog
     made = c_void_p()
-    check(sec.SecAccessCreate(label, None, byref(made)))
+    check_status(sec.SecAccessCreate(label, None, byref(made)))
     access = pool.own(made.value)
     lists = pool.own(sec.SecAccessCopyMatchingACLList(access, frameworks.constant("kSecACLAuthorizationDecrypt")))
     for each in pool.read_array(lists):
-        check(sec.SecACLSetContents(each, None, label, 0))
+        check_status(sec.SecACLSetContents(each, None, label, 0))
     return access

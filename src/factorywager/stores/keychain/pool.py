@@ -1,4 +1,6 @@
-"""`Pool`: the Core Foundation objects of one call, released together and exactly once; secrets are zeroed first."""
+"""`ReleasePool`: the Core Foundation objects of one call, released together and exactly once; secrets are
+zeroed first.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +13,12 @@ from ...errors import PlatformError
 from ...model import Secret
 from ...model.locked import LockedBuffer
 from .frameworks import UTF8, CFRange, Frameworks
-from .translate import STORE, check
+from .translate import STORE, check_status
 
-_LONGEST_PATH: Final = 1024  # PATH_MAX of macOS
+_PATH_MAX: Final = 1024  # PATH_MAX of macOS
 
 
-class Pool:
+class ReleasePool:
     """Owns objects until its ``with`` block ends.
 
     Core Foundation's rule: the result of a function with *Create* or *Copy* in its name belongs to the caller (`own`);
@@ -28,7 +30,7 @@ class Pool:
         self._owned: list[int] = []
         self._secrets: list[tuple[int, int]] = []
 
-    def __enter__(self) -> Pool:
+    def __enter__(self) -> ReleasePool:
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -145,6 +147,6 @@ class Pool:
 
     def read_path(self, keychain: int) -> str:
         """The path of a keychain's file."""
-        room, path = c_uint32(_LONGEST_PATH), ctypes.create_string_buffer(_LONGEST_PATH)
-        check(self._frameworks.sec.SecKeychainGetPath(keychain, ctypes.byref(room), path))
+        room, path = c_uint32(_PATH_MAX), ctypes.create_string_buffer(_PATH_MAX)
+        check_status(self._frameworks.sec.SecKeychainGetPath(keychain, ctypes.byref(room), path))
         return path.raw[: room.value].decode(errors="replace")

@@ -12,7 +12,7 @@ from ...model import Info, Ref, Secret
 from ..abilities import Diagnosis
 from ..store import Option, Options, Terms
 from . import frameworks
-from .items import Items
+from .items import KeychainItems
 from .translate import STORE
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_LATE_HINT = "check the screen for a Keychain dialog, answer it and try again, or increase the timeout (timeout=)"
+_TIMEOUT_HINT = "check the screen for a Keychain dialog, answer it and try again, or increase the timeout (timeout=)"
 
 # Let any program of the user read the entry without a prompt (see ``access_list.py``).
 UNRESTRICTED: Final = Option("unrestricted", False, bool)
@@ -54,7 +54,7 @@ class KeychainStore:
         """Update the value of the entry that is there, or add one.  Deleting it first would lose the permissions that
         the user has granted, so `UNRESTRICTED` only affects an entry's first write."""
 
-        def action(items: Items) -> None:
+        def action(items: KeychainItems) -> None:
             while not (items.update(ref, value) or items.add(ref, value, UNRESTRICTED.of(options))):
                 # another program added the entry between the two
                 if terms.deadline.passed:
@@ -83,9 +83,9 @@ class KeychainStore:
 
     def reach(self, terms: Terms) -> Flow[str]:
         """Find the default keychain, and nothing else; raises `UnavailableError` if there is none."""
-        from .examine import default_keychain
+        from .examine import find_default_keychain
 
-        yield from self._on_frameworks(default_keychain, terms)
+        yield from self._on_frameworks(find_default_keychain, terms)
         return "found a default keychain"
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
@@ -101,14 +101,14 @@ class KeychainStore:
 
     # --- within -------------------------------------------------------------------------------
 
-    def _on_items(self, action: Callable[[Items], T], terms: Terms) -> Flow[T]:
-        return self._on_frameworks(lambda loaded: action(Items(loaded)), terms)
+    def _on_items(self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
+        return self._on_frameworks(lambda loaded: action(KeychainItems(loaded)), terms)
 
     def _on_frameworks(self, action: Callable[[Frameworks], T], terms: Terms) -> Flow[T]:
         def call() -> T:
             loaded = frameworks.load(*self._paths)
             loaded.check_process()
-            with loaded.interaction.during(terms._replace(deadline=deadline)):
+            with loaded.interaction.admit(terms._replace(deadline=deadline)):
                 return action(loaded)
 
         try:
@@ -116,6 +116,6 @@ class KeychainStore:
             with wait_for_dialog(*terms) as deadline:
                 result: T = yield Abandonable(call, deadline)
         except DeadlineError as error:
-            error.hint = _LATE_HINT
+            error.hint = _TIMEOUT_HINT
             raise
         return result

@@ -33,10 +33,10 @@ DUPLICATE_ITEM: Final = -25299
 ITEM_NOT_FOUND: Final = -25300
 NO_DEFAULT_KEYCHAIN: Final = -25307
 READ_ONLY: Final = (-61, -25292)
-_REFUSED: Final = -25293
+_AUTH_FAILED: Final = -25293
 
 
-class Meaning(NamedTuple):
+class ErrorSpec(NamedTuple):
     """The error for a status."""
 
     error: type[StoreError]
@@ -60,84 +60,84 @@ _PRIVATE = "unlock the keychain or choose a writable one; run `security list-key
 
 _INTERACTION = "the Keychain needs to show a dialog, but prompts are not allowed in this session"
 
-MEANINGS: Final[dict[int, Meaning]] = {
+ERROR_SPECS: Final[dict[int, ErrorSpec]] = {
     # people
-    -128: Meaning(CanceledError, "the Keychain dialog was canceled", "try again and confirm the dialog"),
-    -60006: Meaning(CanceledError, "the authorization dialog was canceled", "try again and confirm the dialog"),
-    -25293: Meaning(AuthenticationError, "wrong password, or access was denied", f"{_ALLOW}; or {_UNLOCK}"),
-    -25308: Meaning(InteractionNotAllowedError, _INTERACTION, f"{_UNLOCK}; or {_ALLOW}"),
-    -25320: Meaning(
+    -128: ErrorSpec(CanceledError, "the Keychain dialog was canceled", "try again and confirm the dialog"),
+    -60006: ErrorSpec(CanceledError, "the authorization dialog was canceled", "try again and confirm the dialog"),
+    -25293: ErrorSpec(AuthenticationError, "wrong password, or access was denied", f"{_ALLOW}; or {_UNLOCK}"),
+    -25308: ErrorSpec(InteractionNotAllowedError, _INTERACTION, f"{_UNLOCK}; or {_ALLOW}"),
+    -25320: ErrorSpec(
         InteractionNotAllowedError, "the Mac is asleep and cannot show a dialog", "wake the Mac and try again"
     ),
-    -60007: Meaning(InteractionNotAllowedError, _INTERACTION, _UNLOCK),
-    -25315: Meaning(
+    -60007: ErrorSpec(InteractionNotAllowedError, _INTERACTION, _UNLOCK),
+    -25315: ErrorSpec(
         InteractionRequiredError,
         "the Keychain requires you to confirm access in person",
         f"run the command from the Mac's desktop, or {_UNLOCK}",
     ),
-    -67869: Meaning(LockedError, "the keychain is locked", _UNLOCK),
+    -67869: ErrorSpec(LockedError, "the keychain is locked", _UNLOCK),
     # rights
-    -61: Meaning(AccessDeniedError, "permission denied: cannot write to the keychain", _PRIVATE),
-    -54: Meaning(AccessDeniedError, "permission denied: cannot access the keychain file", _PRIVATE),
-    -25292: Meaning(AccessDeniedError, "the keychain is read-only", _PRIVATE),
-    -25243: Meaning(AccessDeniedError, "the Keychain denied access to this secret", _ALLOW),
+    -61: ErrorSpec(AccessDeniedError, "permission denied: cannot write to the keychain", _PRIVATE),
+    -54: ErrorSpec(AccessDeniedError, "permission denied: cannot access the keychain file", _PRIVATE),
+    -25292: ErrorSpec(AccessDeniedError, "the keychain is read-only", _PRIVATE),
+    -25243: ErrorSpec(AccessDeniedError, "the Keychain denied access to this secret", _ALLOW),
     # SecItemDelete; nothing else here changes who owns an entry
-    -25244: Meaning(AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE),
-    -25317: Meaning(AccessDeniedError, "this Keychain item cannot be modified", _ALLOW),
-    -34018: Meaning(
+    -25244: ErrorSpec(AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE),
+    -25317: ErrorSpec(AccessDeniedError, "this Keychain item cannot be modified", _ALLOW),
+    -34018: ErrorSpec(
         AccessDeniedError,
         "this Python lacks an entitlement that macOS requires",
         "use a signed Python, or `--store vault`",
     ),
-    -60005: Meaning(AccessDeniedError, "macOS denied authorization", _ALLOW),
+    -60005: ErrorSpec(AccessDeniedError, "macOS denied authorization", _ALLOW),
     # the keychain itself
-    -25291: Meaning(UnavailableError, "no keychain is available", _RESTART),
-    -25294: Meaning(UnavailableError, "the keychain does not exist", _CREATE),
-    -25307: Meaning(UnavailableError, "no default keychain found", _CREATE),
-    -67585: Meaning(UnavailableError, "the Keychain service is not available", _RESTART),
-    -25312: Meaning(UnavailableError, "a Keychain module failed to load", _RESTART),
-    -25295: Meaning(CorruptError, "the keychain file is damaged", _REPAIR),
-    -25310: Meaning(CorruptError, "the keychain was created by an incompatible version of macOS", _REPAIR),
-    -26275: Meaning(CorruptError, "cannot decode the keychain's contents", _REPAIR),
-    -25316: Meaning(CorruptError, "cannot retrieve the secret's value", _REPAIR),
-    -34: Meaning(StorageFullError, "the disk is full; nothing was changed", "free up disk space and try again"),
+    -25291: ErrorSpec(UnavailableError, "no keychain is available", _RESTART),
+    -25294: ErrorSpec(UnavailableError, "the keychain does not exist", _CREATE),
+    -25307: ErrorSpec(UnavailableError, "no default keychain found", _CREATE),
+    -67585: ErrorSpec(UnavailableError, "the Keychain service is not available", _RESTART),
+    -25312: ErrorSpec(UnavailableError, "a Keychain module failed to load", _RESTART),
+    -25295: ErrorSpec(CorruptError, "the keychain file is damaged", _REPAIR),
+    -25310: ErrorSpec(CorruptError, "the keychain was created by an incompatible version of macOS", _REPAIR),
+    -26275: ErrorSpec(CorruptError, "cannot decode the keychain's contents", _REPAIR),
+    -25316: ErrorSpec(CorruptError, "cannot retrieve the secret's value", _REPAIR),
+    -34: ErrorSpec(StorageFullError, "the disk is full; nothing was changed", "free up disk space and try again"),
     # entries
-    ITEM_NOT_FOUND: Meaning(
+    ITEM_NOT_FOUND: ErrorSpec(
         NotFoundError, "secret not found in the Keychain", "run `fw list` to see the stored secrets"
     ),
-    -25304: Meaning(NotFoundError, "the secret no longer exists", "try again; another process is deleting it"),
-    DUPLICATE_ITEM: Meaning(
+    -25304: ErrorSpec(NotFoundError, "the secret no longer exists", "try again; another process is deleting it"),
+    DUPLICATE_ITEM: ErrorSpec(
         ConflictError, "the secret already exists in the Keychain", "try again; another process is writing it"
     ),
-    -25296: Meaning(ConflictError, "this keychain already exists", _REPORT),
-    -25301: Meaning(TooLongError, "value too long for the macOS buffer", _VAULT),
-    -25302: Meaning(TooLongError, "value too long for the Keychain", _VAULT),
+    -25296: ErrorSpec(ConflictError, "this keychain already exists", _REPORT),
+    -25301: ErrorSpec(TooLongError, "value too long for the macOS buffer", _VAULT),
+    -25302: ErrorSpec(TooLongError, "value too long for the Keychain", _VAULT),
     # statuses that point to a mistake of ours or of macOS
-    -4: Meaning(PlatformError, "this version of macOS does not support the Keychain call", _REPORT),
-    -36: Meaning(PlatformError, "cannot read or write the keychain file", _REPAIR),
-    -50: Meaning(PlatformError, "macOS reported an invalid parameter", _REPORT),
-    -108: Meaning(PlatformError, "macOS is out of memory", "close some applications and try again"),
-    -909: Meaning(PlatformError, "macOS cannot perform the operation in its current state", _RESTART),
-    -2070: Meaning(PlatformError, "internal macOS error, which usually means that the keychain is locked", _UNLOCK),
-    -4960: Meaning(PlatformError, "Core Foundation reported an error", _REPORT),
-    -25240: Meaning(PlatformError, "cannot read the Keychain item's access control list", _ALLOW),
-    -25303: Meaning(PlatformError, "unknown Keychain attribute", _REPORT),
-    -25305: Meaning(PlatformError, "the Keychain search failed", _REPORT),
-    -25306: Meaning(PlatformError, "unknown Keychain item class", _REPORT),
-    -25309: Meaning(PlatformError, "a Keychain attribute is read-only", _REPORT),
+    -4: ErrorSpec(PlatformError, "this version of macOS does not support the Keychain call", _REPORT),
+    -36: ErrorSpec(PlatformError, "cannot read or write the keychain file", _REPAIR),
+    -50: ErrorSpec(PlatformError, "macOS reported an invalid parameter", _REPORT),
+    -108: ErrorSpec(PlatformError, "macOS is out of memory", "close some applications and try again"),
+    -909: ErrorSpec(PlatformError, "macOS cannot perform the operation in its current state", _RESTART),
+    -2070: ErrorSpec(PlatformError, "internal macOS error, which usually means that the keychain is locked", _UNLOCK),
+    -4960: ErrorSpec(PlatformError, "Core Foundation reported an error", _REPORT),
+    -25240: ErrorSpec(PlatformError, "cannot read the Keychain item's access control list", _ALLOW),
+    -25303: ErrorSpec(PlatformError, "unknown Keychain attribute", _REPORT),
+    -25305: ErrorSpec(PlatformError, "the Keychain search failed", _REPORT),
+    -25306: ErrorSpec(PlatformError, "unknown Keychain item class", _REPORT),
+    -25309: ErrorSpec(PlatformError, "a Keychain attribute is read-only", _REPORT),
 }
 
 
-# What `_REFUSED` means where no dialog may appear: no password was asked for.  macOS asks before a program reads what
-# another one has stored, and answers this, not -25308, if it may not ask (Globals.cpp, `itemCredentials`).
-_WITHOUT_DIALOG: Final = Meaning(
+# What `_AUTH_FAILED` means where no dialog may appear: no password was asked for.  macOS asks before a program reads
+# what another one has stored, and answers this, not -25308, if it may not ask (Globals.cpp, `itemCredentials`).
+_WITHOUT_DIALOG: Final = ErrorSpec(
     InteractionNotAllowedError,
     "macOS needs your permission to read this secret, but prompts are not allowed in this session",
     f"read the secret once from the Mac's desktop and choose Always Allow; for fewer dialogs, {_SEALED}",
 )
 
 # The Keychain is there and does not serve now: a reason to wait, not to write elsewhere.
-_FOR_NOW: Final = (-67585, -25312)
+_TEMPORARY_STATUSES: Final = (-67585, -25312)
 
 
 def translate(status: int, text: str = "", *, silent: bool = False) -> StoreError:
@@ -147,18 +147,18 @@ def translate(status: int, text: str = "", *, silent: bool = False) -> StoreErro
         text: the system's own description, for a status that is not in the table.
         silent: no dialog was allowed.
     """
-    meaning = _WITHOUT_DIALOG if silent and status == _REFUSED else MEANINGS.get(status)
+    meaning = _WITHOUT_DIALOG if silent and status == _AUTH_FAILED else ERROR_SPECS.get(status)
     if meaning is None:
         words = text.rstrip(".")
         message = (words[:1].lower() + words[1:]) or "the Keychain reported an error"
         return PlatformError(message, hint="run `fw doctor` to check the store", store=STORE, native=status)
     error = meaning.error(meaning.message, hint=meaning.hint, store=STORE, native=status)
-    if status in _FOR_NOW and isinstance(error, UnavailableError):
+    if status in _TEMPORARY_STATUSES and isinstance(error, UnavailableError):
         error.absent = False
     return error
 
 
-def check(status: int) -> None:
+def check_status(status: int) -> None:
     """Raise the error for a status other than success."""
     if status != SUCCESS:
         raise translate(status)

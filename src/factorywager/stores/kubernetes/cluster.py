@@ -15,12 +15,14 @@ from urllib.parse import urlsplit
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
-from ..programs import ran
+from ..programs import run_store_command
 from ..store import Terms
-from .translate import STORE, reason_of
+from .translate import STORE, parse_failure_reason
 
 PAGE: Final = 100  # objects in one answer
-_LONGEST: Final = PAGE * (2 << 20)  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
+_MAX_OUTPUT_SIZE: Final = PAGE * (
+    2 << 20
+)  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
 _SERVICE_ACCOUNT: Final = "/var/run/secrets/kubernetes.io/serviceaccount"
 _LOGGED_PROBE: Final = re.compile(r'https?://[^/\s"]+(?P<prefix>[^\s"]*)/version\b')
 
@@ -35,7 +37,7 @@ _FLAGS: Final = {
 }
 
 
-class Place(NamedTuple):
+class KubeContext(NamedTuple):
     """The context, namespace and server that kubectl uses.
 
     Attributes:
@@ -58,12 +60,12 @@ class Kubectl:
 
     def __init__(self, context: str = "") -> None:
         self._context = context
-        self._place: Place | None = None
+        self._resolved_context: KubeContext | None = None
         self._prefix: str | None = None
 
     def reset(self) -> None:
         """Read the kubeconfig again at the next request."""
-        self._place = self._prefix = None
+        self._resolved_context = self._prefix = None
 
     def call(
         self, verb: str, url: str, terms: Terms, document: Mapping[str, Any] | None = None
@@ -79,15 +81,15 @@ class Kubectl:
             prefix, reason = yield from self._find_prefix(terms)
             if prefix is None:
                 return None, reason
-            self._prefix = prefix if self._place else None
+            self._prefix = prefix if self._resolved_context else None
         argv = self._build_command(verb, f"--raw={prefix}{url}", *_FLAGS[verb])
         argv += [] if document is None else ["-f", "-"]
         given = None if document is None else json.dumps(document).encode()
-        done = yield from ran(argv, terms.deadline, given, here=True, longest=_LONGEST)
+        done = yield from run_store_command(argv, terms.deadline, given, here=True, longest=_MAX_OUTPUT_SIZE)
         if done.status and verb == "delete" and "--interactive" in done.errors:  # older versions lack the flag
-            done = yield from ran([*argv, "--interactive=false"], terms.deadline, here=True)
+            done = yield from run_store_command([*argv, "--interactive=false"], terms.deadline, here=True)
         if done.status:
-            return None, reason_of(done.errors)
+            return None, parse_failure_reason(done.errors)
         try:
             answer = json.loads(done.output)
         except ValueError:
@@ -96,12 +98,12 @@ class Kubectl:
             raise CorruptError("unexpected output from kubectl: expected a Kubernetes object", store=STORE)
         return answer, None
 
-    def place(self, terms: Terms) -> Flow[Place]:
+    def resolve_context(self, terms: Terms) -> Flow[KubeContext]:
         """
         Raises:
             ArgumentValueError: there is no such context.
         """
-        place = yield from self._find_place(terms)
+        place = yield from self._find_context(terms)
         if place is None:
             raise ArgumentValueError(
                 "no cluster is configured for this kubectl context",
@@ -109,16 +111,16 @@ class Kubectl:
             )
         return place
 
-    def _find_place(self, terms: Terms) -> Flow[Place | None]:
-        if self._place is None:
-            done = yield from ran(
+    def _find_context(self, terms: Terms) -> Flow[KubeContext | None]:
+        if self._resolved_context is None:
+            done = yield from run_store_command(
                 self._build_command("config", "view", "--minify", "-o=json"), terms.deadline, here=True
             )
             if not done.status:
-                self._place = _read_place(json.loads(done.output))
+                self._resolved_context = _parse_context(json.loads(done.output))
             elif not self._context:
-                self._place = _find_pod_place()
-        return self._place
+                self._resolved_context = _find_pod_context()
+        return self._resolved_context
 
     def _find_prefix(self, terms: Terms) -> Flow[tuple[str | None, str]]:
         """What ``--raw`` needs before a path of the API, or ``None`` and the reason why that is unknown.
@@ -126,33 +128,33 @@ class Kubectl:
         Rancher and other proxies serve a cluster under a path.  Some versions of kubectl drop it from a raw request
         (1.32 does, 1.34 does not), which then reaches another cluster.  The log of a harmless request tells which.
         """
-        place = yield from self._find_place(terms)
+        place = yield from self._find_context(terms)
         prefix = urlsplit(place.server).path.rstrip("/") if place and "://" in place.server else ""
         if not prefix:
             return "", ""
         probe = self._build_command("get", "--raw=/version", *_FLAGS["get"], "-v=6")
-        done = yield from ran(probe, terms.deadline, here=True)
+        done = yield from run_store_command(probe, terms.deadline, here=True)
         logged = _LOGGED_PROBE.search(done.errors)
         if logged is None:
-            return None, reason_of(done.errors)
+            return None, parse_failure_reason(done.errors)
         return "" if logged["prefix"] else prefix, ""
 
     def _build_command(self, *words: str) -> list[str]:
         """Requests stay with one context, even if the user switches to another or kuberc has a default for it."""
-        context = self._place.context if self._place else self._context
+        context = self._resolved_context.context if self._resolved_context else self._context
         return ["kubectl", *words, *([f"--context={context}"] if context else [])]
 
 
-def _read_place(config: Mapping[str, Any]) -> Place:
+def _parse_context(config: Mapping[str, Any]) -> KubeContext:
     context, cluster = ((config.get(key) or [{}])[0] for key in ("contexts", "clusters"))
-    return Place(
+    return KubeContext(
         context.get("name") or "",
         (context.get("context") or {}).get("namespace") or "default",
         (cluster.get("cluster") or {}).get("server") or "",
     )
 
 
-def _find_pod_place() -> Place | None:
+def _find_pod_context() -> KubeContext | None:
     """Without a kubeconfig, kubectl uses the pod's service account (``inClusterClientConfig`` of client-go)."""
     host, port = os.environ.get("KUBERNETES_SERVICE_HOST"), os.environ.get("KUBERNETES_SERVICE_PORT")
     if not (host and port and os.path.isfile(f"{_SERVICE_ACCOUNT}/token")):
@@ -163,4 +165,4 @@ def _find_pod_place() -> Place | None:
     except OSError:
         namespace = ""
     server = f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
-    return Place("", os.environ.get("POD_NAMESPACE") or namespace or "default", server)
+    return KubeContext("", os.environ.get("POD_NAMESPACE") or namespace or "default", server)

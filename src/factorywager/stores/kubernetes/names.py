@@ -12,52 +12,53 @@ from typing import Final
 
 from ...errors import ArgumentValueError
 
-_LONGEST: Final = 253  # characters, of both
+_MAX_NAME_LENGTH: Final = 253  # characters, of both
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?"
 _OBJECT: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 _KEY: Final = re.compile(r"(?!\.\.?$|\.\.)[-._a-zA-Z0-9]+")
-_CODED: Final = "fw-"
+_ENCODED_PREFIX: Final = "fw-"
 
 
-def object_of(service: str) -> str:
+def encode_object_name(service: str) -> str:
     """The object's name; no two services have the same.
 
     Raises:
         ArgumentValueError: it would be too long.
     """
-    return _named(service, _OBJECT)
+    return _encode_name(service, _OBJECT)
 
 
-def key_of(name: str) -> str:
+def encode_key(name: str) -> str:
     """The key in the object; no two names have the same.
 
     Raises:
         ArgumentValueError: it would be too long.
     """
-    return _named(name, _KEY)
+    return _encode_name(name, _KEY)
 
 
-def read(text: str) -> str | None:
+def decode_name(text: str) -> str | None:
     """The service of an object, or the name of a key; ``None`` if no entry has it."""
-    if not text.startswith(_CODED):
+    if not text.startswith(_ENCODED_PREFIX):
         return text
-    code = text.removeprefix(_CODED).upper()
+    code = text.removeprefix(_ENCODED_PREFIX).upper()
     try:
         found = base64.b32hexdecode(code + "=" * (-len(code) % 8)).decode()
     except ValueError:
         return None
-    return found if found and "\0" not in found and _coded(found) == text else None
+    return found if found and "\0" not in found and _encode_base32(found) == text else None
 
 
-def _named(text: str, usable: re.Pattern[str]) -> str:
-    name = text if usable.fullmatch(text) and not text.startswith(_CODED) else _coded(text)
-    if len(name) > _LONGEST:
+def _encode_name(text: str, usable: re.Pattern[str]) -> str:
+    name = text if usable.fullmatch(text) and not text.startswith(_ENCODED_PREFIX) else _encode_base32(text)
+    if len(name) > _MAX_NAME_LENGTH:
         raise ArgumentValueError(
-            f"name too long: Kubernetes allows {_LONGEST} characters, or fewer if the name has special characters "
+            f"name too long: Kubernetes allows {_MAX_NAME_LENGTH} characters, or fewer if the name has "
+            "special characters "
             f"that must be encoded"
         )
     return name
 
 
-def _coded(text: str) -> str:
-    return _CODED + base64.b32hexencode(text.encode()).decode().rstrip("=").lower()
+def _encode_base32(text: str) -> str:
+    return _ENCODED_PREFIX + base64.b32hexencode(text.encode()).decode().rstrip("=").lower()

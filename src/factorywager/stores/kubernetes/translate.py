@@ -41,7 +41,7 @@ _NOT_CONNECTED: Final = re.compile(r"Unable to connect to the server: |The conne
 _LOGIN_FAILED: Final = "LoginFailed"
 
 
-def reason_of(errors: str) -> str:
+def parse_failure_reason(errors: str) -> str:
     """Why kubectl failed: a ``metav1.StatusReason``, a more precise word, or empty if the server could not be reached.
 
     Only a known network error counts as unreachable, because that allows the use of an offline copy.
@@ -78,13 +78,13 @@ def _read_answer(answer: re.Match[str], message: str) -> str:
 
 def translate(reason: str) -> StoreError:
     """The error for a reason, or for none: then kubectl could not ask the server."""
-    error = _meant(reason)
+    error = _make_error(reason)
     error.store = STORE
     error.native = None if reason in ("", _LOGIN_FAILED) else reason  # no server has answered in these two cases
     return error
 
 
-def _meant(reason: str) -> StoreError:  # noqa: PLR0911 - a table
+def _make_error(reason: str) -> StoreError:  # noqa: PLR0911 - a table
     match reason:
         case "":
             return UnavailableError.for_now(

@@ -6,9 +6,9 @@ import os
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ...transports.http import Client
+from ...transports.http import HttpClient
 from ..origin import parse_base_url
-from ..rest import Access, Bearer
+from ..rest import BearerAccess, RestAccess
 from ..store import Terms
 from .translate import STORE
 
@@ -22,7 +22,7 @@ class OnePasswordIdentity:
 
     def __init__(self, vault: str) -> None:
         self._vault = vault
-        self.client = Client()
+        self.client = HttpClient()
 
     @property
     def vault(self) -> str | None:
@@ -36,7 +36,7 @@ class OnePasswordIdentity:
     def forget(self) -> None:
         """There is nothing to forget."""
 
-    def access(self, terms: Terms) -> Flow[Access]:
+    def access(self, terms: Terms) -> Flow[RestAccess]:
         """
         Raises:
             UnavailableError: the environment names no server, or no token.
@@ -44,16 +44,16 @@ class OnePasswordIdentity:
         """
         url, token = self._url(), os.environ.get("OP_CONNECT_TOKEN")
         if not token:
-            raise _unset("no 1Password Connect token found")
-        return Bearer(token, f"{url}/v1")
+            raise _make_not_configured_error("no 1Password Connect token found")
+        return BearerAccess(token, f"{url}/v1")
         yield  # a flow that asks for nothing
 
     def _url(self) -> str:
         named = os.environ.get("OP_CONNECT_HOST")
         if not named:
-            raise _unset("no 1Password Connect server is configured")
+            raise _make_not_configured_error("no 1Password Connect server is configured")
         return parse_base_url(named, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT][/PATH]")
 
 
-def _unset(what: str) -> UnavailableError:
+def _make_not_configured_error(what: str) -> UnavailableError:
     return UnavailableError(what, hint="set OP_CONNECT_HOST and OP_CONNECT_TOKEN", store=STORE)

@@ -11,30 +11,30 @@ from urllib.parse import quote, unquote
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of items that others have named."""
 
 _PLAIN: Final = "@:+"  # besides letters, digits and ``_.-~``
 
 
-def title_of(ref: Ref) -> str:
+def encode_title(ref: Ref) -> str:
     """The item's title; no two entries have the same."""
-    if ref.service == TOP and _own(ref.name) is None:
+    if ref.service == ROOT_SERVICE and _parse_encoded_title(ref.name) is None:
         return ref.name
-    return f"{_coded(ref.service)}/{_coded(ref.name)}"
+    return f"{_escape(ref.service)}/{_escape(ref.name)}"
 
 
-def ref_of(title: str) -> Ref | None:
+def decode_ref(title: str) -> Ref | None:
     """The entry that an item is; ``None`` if no entry can have that name."""
-    return (_own(title) or Ref(TOP, title)) if Ref.possible(TOP, title) else None
+    return (_parse_encoded_title(title) or Ref(ROOT_SERVICE, title)) if Ref.possible(ROOT_SERVICE, title) else None
 
 
-def _own(title: str) -> Ref | None:
+def _parse_encoded_title(title: str) -> Ref | None:
     """The entry of a title that has both parts, written as they are written here."""
     service, _, name = title.partition("/")
     ref = Ref(unquote(service), unquote(name))
-    return ref if Ref.possible(*ref) and f"{_coded(ref.service)}/{_coded(ref.name)}" == title else None
+    return ref if Ref.possible(*ref) and f"{_escape(ref.service)}/{_escape(ref.name)}" == title else None
 
 
-def _coded(text: str) -> str:
+def _escape(text: str) -> str:
     return quote(text, safe=_PLAIN)

@@ -13,18 +13,18 @@ from ...errors import ConflictError, UnavailableError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ..abilities import revised
-from ..remote import KeptLogin, OneByOne
-from ..rest import Answer, Rest, RestStore
+from ..remote import CachedLogin, ConcurrentBulkMixin
+from ..rest import RestClient, RestResponse, RestStore
 from ..store import Options, Terms
 from .identity import OnePasswordIdentity
-from .names import TOP, ref_of, title_of
-from .translate import STORE, absent, field_of, is_entry, parsed, translate
+from .names import ROOT_SERVICE, decode_ref, encode_title
+from .translate import STORE, find_secret_field, is_absent, is_entry, parse_response, translate
 
-_KEPT: Final = 3600.0  # seconds for which a vault's identifier is not looked up again
-_TURNS: Final = 10  # attempts, in case another client deletes the item that was just found
+_VAULT_ID_TTL: Final = 3600.0  # seconds for which a vault's identifier is not looked up again
+_MAX_ATTEMPTS: Final = 10  # attempts, in case another client deletes the item that was just found
 
 
-class OnePasswordStore(RestStore, OneByOne):
+class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     """The items of one vault. Written from 1Password's documentation, and tested only against a mock.
 
     Titles are not unique in 1Password, and nothing can be written on a condition: two that write a new entry at the
@@ -42,8 +42,8 @@ class OnePasswordStore(RestStore, OneByOne):
 
     def __init__(self, vault: str = "") -> None:
         self._identity = OnePasswordIdentity(vault)
-        self._api = Rest(self._identity, parsed, translate)
-        self._vault = KeptLogin("the 1Password vault lookup", _KEPT, self._find_vault)
+        self._api = RestClient(self._identity, parse_response, translate)
+        self._vault = CachedLogin("the 1Password vault lookup", _VAULT_ID_TTL, self._find_vault)
 
     def close(self) -> None:
         super().close()
@@ -53,23 +53,25 @@ class OnePasswordStore(RestStore, OneByOne):
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         item, _ = yield from self._find(ref, terms)
-        value = (field_of(item) or {}).get("value") if item else None
+        value = (find_secret_field(item) or {}).get("value") if item else None
         return Secret(value) if value else None
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         yield from self._write(ref, value, terms)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        return (yield from self._drop((yield from self._titled(ref, terms)), terms))
+        return (yield from self._delete_items((yield from self._find_by_title(ref, terms)), terms))
 
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         found: dict[Ref, Info] = {}
         for item in (yield from self._items("", terms)):
-            ref = ref_of(item["title"])
+            ref = decode_ref(item["title"])
             if ref is not None and service in (None, ref.service):
-                found.setdefault(ref, Info(*ref, self.name, _date(item, "createdAt"), _date(item, "updatedAt")))
+                found.setdefault(
+                    ref, Info(*ref, self.name, _read_date(item, "createdAt"), _read_date(item, "updatedAt"))
+                )
         return [found[ref] for ref in sorted(found)]
 
     # --- changes from a known state -----------------------------------------------------------
@@ -77,74 +79,74 @@ class OnePasswordStore(RestStore, OneByOne):
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         found: dict[str, str] = {}
         for item in (yield from self._items("", terms)):
-            ref = ref_of(item["title"])
+            ref = decode_ref(item["title"])
             if ref is not None and ref.service == service:
-                found.setdefault(ref.name, _state(item))
+                found.setdefault(ref.name, _format_revision(item))
         return found
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        """See `remote.LooksUp`."""
-        found = yield from self._titled(ref, terms)
-        return _state(found[0]) if found else None
+        """See `remote.LooksUpRevision`."""
+        found = yield from self._find_by_title(ref, terms)
+        return _format_revision(found[0]) if found else None
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Connect has no conditional write, so the revision is checked first.
 
         If two writes race, the later one wins.
         """
-        found = yield from self._titled(ref, terms)
-        if (_state(found[0]) if found else None) != revision:
+        found = yield from self._find_by_title(ref, terms)
+        if (_format_revision(found[0]) if found else None) != revision:
             raise revised(STORE, ref)
         if value is None:
-            yield from self._drop(found, terms)
+            yield from self._delete_items(found, terms)
             return None
-        return _state((yield from self._write(ref, value, terms)))
+        return _format_revision((yield from self._write(ref, value, terms)))
 
     # --- items --------------------------------------------------------------------------------
 
     def _write(self, ref: Ref, value: Secret, terms: Terms) -> Flow[dict[str, Any]]:
         """Change the one field of the entry's item, or make an item; returns it."""
-        for _ in range(_TURNS):
+        for _ in range(_MAX_ATTEMPTS):
             item, others = yield from self._find(ref, terms)
             new = {"id": "password", "type": "CONCEALED", "purpose": "PASSWORD", "label": "password"}
             new["value"] = value.reveal()
             if item is None:
                 vault = yield from self._vault.get(terms)
-                made = {"vault": {"id": vault}, "category": "PASSWORD", "title": title_of(ref), "fields": [new]}
+                made = {"vault": {"id": vault}, "category": "PASSWORD", "title": encode_title(ref), "fields": [new]}
                 answer = yield from self._ask("POST", "/items", terms, made)
             else:
-                field = field_of(item)
+                field = find_secret_field(item)
                 change = {"op": "add", "path": "/fields", "value": new}
                 if field is not None:  # RFC 6902 §4.1: what is there is replaced
                     change |= {"path": f"/fields/{field['id']}/value", "value": new["value"]}
                 answer = yield from self._ask("PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode())
-            if answer.done:
-                yield from self._drop(others, terms)
+            if answer.ok:
+                yield from self._delete_items(others, terms)
                 return answer.body
         raise translate(answer)
 
     def _find(self, ref: Ref, terms: Terms) -> Flow[tuple[dict[str, Any] | None, builtins.list[dict[str, Any]]]]:
         """The entry's item with its fields, and newer ones of the same title."""
-        for _ in range(_TURNS):
-            found = yield from self._titled(ref, terms)
+        for _ in range(_MAX_ATTEMPTS):
+            found = yield from self._find_by_title(ref, terms)
             if not found:
                 return None, []
             answer = yield from self._ask("GET", f"/items/{found[0]['id']}", terms)
-            if answer.done:
+            if answer.ok:
                 return answer.body, found[1:]
         raise translate(answer)
 
-    def _titled(self, ref: Ref, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
+    def _find_by_title(self, ref: Ref, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The items that have the entry's title, the oldest first.
 
         Raises:
             ConflictError: they are different items of people, and not one entry that was made twice.
         """
-        title = title_of(ref)
+        title = encode_title(ref)
         # how a quotation mark is written in a filter is not documented
         query = "" if set(title) & {'"', "\\"} else "?filter=" + quote(f'title eq "{title}"', safe="")
         found = [item for item in (yield from self._items(query, terms)) if item["title"] == title]
-        if ref.service == TOP and len(found) > 1:
+        if ref.service == ROOT_SERVICE and len(found) > 1:
             raise ConflictError(
                 f"{len(found)} items have this title", hint="give each item a unique title in 1Password", store=STORE
             )
@@ -153,23 +155,23 @@ class OnePasswordStore(RestStore, OneByOne):
     def _items(self, query: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """Descriptions without fields, the oldest first."""
         answer = yield from self._ask("GET", f"/items{query}", terms)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
         found = [item for item in answer.body.get("all") or () if is_entry(item)]
         return sorted(found, key=lambda item: (item.get("createdAt") or "", item["id"]))
 
-    def _drop(self, items: builtins.list[dict[str, Any]], terms: Terms) -> Flow[bool]:
+    def _delete_items(self, items: builtins.list[dict[str, Any]], terms: Terms) -> Flow[bool]:
         """Delete items; whether one of them was still there."""
         dropped = False
         for item in items:
-            dropped |= (yield from self._ask("DELETE", f"/items/{item['id']}", terms)).done
+            dropped |= (yield from self._ask("DELETE", f"/items/{item['id']}", terms)).ok
         return dropped
 
     # --- the server ---------------------------------------------------------------------------
 
     def _find_vault(self, terms: Terms) -> Flow[str]:
         answer = yield from self._api.ask("GET", "/vaults", terms)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
         vaults = answer.body.get("all") or ()
         named = self._identity.vault
@@ -184,20 +186,22 @@ class OnePasswordStore(RestStore, OneByOne):
             )
         return str(found[0])
 
-    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None) -> Flow[Answer]:
+    def _ask(
+        self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None
+    ) -> Flow[RestResponse]:
         """The server's answer about the vault, also if there is no such item."""
         vault = yield from self._vault.get(terms)
         answer = yield from self._api.ask(method, f"/vaults/{vault}{path}", terms, body)
-        if answer.done or absent(answer):
+        if answer.ok or is_absent(answer):
             return answer
         raise translate(answer)
 
 
-def _date(item: Mapping[str, Any], member: str) -> datetime | None:
+def _read_date(item: Mapping[str, Any], member: str) -> datetime | None:
     text = item.get(member)
     return datetime.fromisoformat(text).astimezone(UTC) if text else None
 
 
-def _state(item: Mapping[str, Any]) -> str:
+def _format_revision(item: Mapping[str, Any]) -> str:
     """A text that identifies an item's present content."""
     return f"{item['id']}@{item.get('version')}"

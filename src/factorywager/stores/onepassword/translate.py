@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ...errors import AccessDeniedError, AuthenticationError, TooLongError, UnavailableError
-from ..rest import Answer, ServiceErrors
+from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "onepassword"
 CATEGORIES: Final = frozenset({"API_CREDENTIAL", "DATABASE", "LOGIN", "PASSWORD", "SERVER"})
@@ -16,18 +16,18 @@ _FIELDS: Final = ("password", "credential")
 _GONE: Final = ("ARCHIVED", "DELETED")
 
 
-def parsed(status: int, raw: bytes | bytearray) -> Answer:
+def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """The answer; a list is the body's member ``all``.  Errors have a number and a text for people."""
     try:
         found = json.loads(raw or b"{}")
     except ValueError:
-        return Answer(status, "NotJson", {})
+        return RestResponse(status, "NotJson", {})
     if status >= 400:
-        return Answer(status, str(status), {})
-    return Answer(status, "", found if isinstance(found, dict) else {"all": found})
+        return RestResponse(status, str(status), {})
+    return RestResponse(status, "", found if isinstance(found, dict) else {"all": found})
 
 
-def absent(found: Answer) -> bool:
+def is_absent(found: RestResponse) -> bool:
     return found.status == 404
 
 
@@ -36,7 +36,7 @@ def is_entry(item: Mapping[str, Any]) -> bool:
     return item.get("category") in CATEGORIES and item.get("state") not in _GONE
 
 
-def field_of(item: Mapping[str, Any]) -> dict[str, Any] | None:
+def find_secret_field(item: Mapping[str, Any]) -> dict[str, Any] | None:
     """The field with the secret, whose ``value`` is missing while it is empty."""
     fields: list[dict[str, Any]] = item.get("fields") or []
     return next((each for each in fields if each.get("purpose") == "PASSWORD" or each.get("id") in _FIELDS), None)

@@ -14,13 +14,15 @@ from urllib.parse import quote
 
 from ...errors import ArgumentValueError, AuthenticationError
 from ...model.named_tuple import NamedTuple
-from ...transports.http import Client
-from ...transports.http_network import Proxy, is_here, parsed
-from .place import UNIX, OpenBaoPlace, place
+from ...transports.http import HttpClient
+from ...transports.http_network import Proxy, is_localhost, parse_proxy_url
+from .place import UNIX, OpenBaoLocation, parse_location
 from .translate import STORE
 
-LONGEST_TOKEN: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
-_POD: Final = "/var/run/secrets/kubernetes.io/serviceaccount/token"  # which Kubernetes replaces before it ends
+MAX_TOKEN_SIZE: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
+_POD_TOKEN_PATH: Final = (
+    "/var/run/secrets/kubernetes.io/serviceaccount/token"  # which Kubernetes replaces before it ends  # noqa: S105
+)
 _DEFAULT_ADDRESS: Final = "https://127.0.0.1:8200"
 _CA_SETTINGS: Final = ("CACERT", "CACERT_BYTES", "CAPATH")
 _TRUE: Final = ("1", "t", "true")
@@ -38,8 +40,8 @@ class OpenBaoAccess(NamedTuple):
         address: the server's address as the user wrote it.
     """
 
-    place: OpenBaoPlace
-    client: Client
+    place: OpenBaoLocation
+    client: HttpClient
     namespace: str | None
     headers: Mapping[str, str]
     address: str
@@ -60,7 +62,7 @@ class LoginRequest(NamedTuple):
     body: Mapping[str, str]
 
 
-def access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
+def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     """The way that the store's name and the environment define.
 
     Args:
@@ -69,8 +71,12 @@ def access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     Raises:
         ArgumentValueError: a host, a path or a certificate's file is missing or cannot be.
     """
-    given = address(environment)
-    found = place(text, given, _name_variable("AGENT_ADDR" if said("AGENT_ADDR", environment) else "ADDR", environment))
+    given = find_address(environment)
+    found = parse_location(
+        text,
+        given,
+        _name_variable("AGENT_ADDR" if read_bao_variable("AGENT_ADDR", environment) else "ADDR", environment),
+    )
     written = found.nodes[0] if text.partition("/")[0] or given is None else given
     if _is_enabled("SRV_LOOKUP", environment) and not re.match(r"unix:|\w+://[^/]*:[0-9]+(?![^/,])", written):
         raise ArgumentValueError(
@@ -78,37 +84,39 @@ def access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
             hint="put the host and port from the SRV record in the server address",
         )
     unix_socket = found.nodes[0].removeprefix(UNIX) if found.nodes[0].startswith(UNIX) else None
-    cas = [name for name in _CA_SETTINGS if said(name, environment)]  # `vault` uses the first one, `bao` all of them
-    client = Client(
-        authorities=said(cas[0], environment) if cas else None,
+    cas = [
+        name for name in _CA_SETTINGS if read_bao_variable(name, environment)
+    ]  # `vault` uses the first one, `bao` all of them
+    client = HttpClient(
+        authorities=read_bao_variable(cas[0], environment) if cas else None,
         more_authorities=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],
         certificate=_read_client_certificate(environment),
         proxy=None if unix_socket else _read_proxy(found, environment),
-        name=said("TLS_SERVER_NAME", environment),
+        name=read_bao_variable("TLS_SERVER_NAME", environment),
         unix_socket=unix_socket,
         untrusted_hint=_suggest_ca(environment),
     )
     headers = _read_headers(environment)
-    namespace = said("NAMESPACE", environment) or headers.get("x-vault-namespace")
+    namespace = read_bao_variable("NAMESPACE", environment) or headers.get("x-vault-namespace")
     return OpenBaoAccess(found, client, namespace, headers, written)
 
 
-def address(environment: Mapping[str, str]) -> str | None:
+def find_address(environment: Mapping[str, str]) -> str | None:
     """The server's address: a local agent comes first, which uses a token of its own.
 
     The CLIs' default address has a private certificate, so it is used only if there are TLS settings to verify one.
     """
-    has_tls_settings = any(said(name, environment) for name in (*_CA_SETTINGS, "TLS_SERVER_NAME"))
+    has_tls_settings = any(read_bao_variable(name, environment) for name in (*_CA_SETTINGS, "TLS_SERVER_NAME"))
     default = _DEFAULT_ADDRESS if has_tls_settings else None
-    return said("AGENT_ADDR", environment) or said("ADDR", environment) or default
+    return read_bao_variable("AGENT_ADDR", environment) or read_bao_variable("ADDR", environment) or default
 
 
-def wrapping(environment: Mapping[str, str]) -> str | None:
+def find_wrapping_token(environment: Mapping[str, str]) -> str | None:
     """The wrapping token that holds the token, or the secret of the role."""
-    return said("WRAPPING_TOKEN", environment)
+    return read_bao_variable("WRAPPING_TOKEN", environment)
 
 
-def login(environment: Mapping[str, str]) -> LoginRequest | None:
+def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
     """The request for a token: with a certificate, as a pod, as a role with its secret, as a user with a password, or
     with a token of a different issuer.
 
@@ -117,33 +125,37 @@ def login(environment: Mapping[str, str]) -> LoginRequest | None:
         AuthenticationError: the method requires a pod, and this is none.
     """
     body: dict[str, str | None]
-    last, role = "", said("AUTH_ROLE", environment)
-    if method := said("AUTH_METHOD", environment):
+    last, role = "", read_bao_variable("AUTH_ROLE", environment)
+    if method := read_bao_variable("AUTH_METHOD", environment):
         if method not in ("cert", "kubernetes"):
             raise ArgumentValueError("invalid BAO_AUTH_METHOD", hint="expected cert or kubernetes")
-        body = {"name": role} if method == "cert" else {"role": role, "jwt": _of_pod()}
-    elif role_id := said("ROLE_ID", environment):
-        method, body = "approle", {"role_id": role_id, "secret_id": said("SECRET_ID", environment)}
-    elif user := said("USERNAME", environment):
-        method, last, body = "userpass", f"/{quote(user, safe='')}", {"password": said("PASSWORD", environment)}
-    elif jwt := said("ID_TOKEN", environment):
+        body = {"name": role} if method == "cert" else {"role": role, "jwt": _read_pod_token()}
+    elif role_id := read_bao_variable("ROLE_ID", environment):
+        method, body = "approle", {"role_id": role_id, "secret_id": read_bao_variable("SECRET_ID", environment)}
+    elif user := read_bao_variable("USERNAME", environment):
+        method, last, body = (
+            "userpass",
+            f"/{quote(user, safe='')}",
+            {"password": read_bao_variable("PASSWORD", environment)},
+        )
+    elif jwt := read_bao_variable("ID_TOKEN", environment):
         method, body = "jwt", {"role": role, "jwt": jwt}
     else:
         return None
-    mount = (said("AUTH_PATH", environment) or method).strip("/")
+    mount = (read_bao_variable("AUTH_PATH", environment) or method).strip("/")
     return LoginRequest(f"auth/{quote(mount)}/login{last}", {key: value for key, value in body.items() if value})
 
 
-def said(name: str, environment: Mapping[str, str]) -> str | None:
+def read_bao_variable(name: str, environment: Mapping[str, str]) -> str | None:
     """Return ``BAO_<name>``, or else ``VAULT_<name>``. An empty value counts as unset."""
     return environment.get(f"BAO_{name}", environment.get(f"VAULT_{name}")) or None
 
 
-def _of_pod() -> str:
+def _read_pod_token() -> str:
     """The token of the pod's service account."""
     try:
-        with open(_POD, encoding="ascii") as file:
-            return file.read(LONGEST_TOKEN).strip()
+        with open(_POD_TOKEN_PATH, encoding="ascii") as file:
+            return file.read(MAX_TOKEN_SIZE).strip()
     except (OSError, ValueError):
         raise AuthenticationError(
             "no Kubernetes service account token found",
@@ -154,12 +166,12 @@ def _of_pod() -> str:
 
 def _name_variable(name: str, environment: Mapping[str, str]) -> str:
     """The full name of a variable, with the prefix that the user works with."""
-    used = next((each for each in (name, "ADDR") if said(each, environment)), name)
+    used = next((each for each in (name, "ADDR") if read_bao_variable(each, environment)), name)
     return f"VAULT_{name}" if f"BAO_{used}" not in environment and f"VAULT_{used}" in environment else f"BAO_{name}"
 
 
 def _is_enabled(name: str, environment: Mapping[str, str]) -> bool:
-    return (said(name, environment) or "").lower() in _TRUE
+    return (read_bao_variable(name, environment) or "").lower() in _TRUE
 
 
 def _suggest_ca(environment: Mapping[str, str]) -> str:
@@ -167,7 +179,7 @@ def _suggest_ca(environment: Mapping[str, str]) -> str:
     fix = f"set {_name_variable('CACERT', environment)} to a PEM file with the server's CA or its own certificate"
     if _is_enabled("SKIP_VERIFY", environment):
         return f"{_name_variable('SKIP_VERIFY', environment)} is not supported; {fix}"
-    if given := next((name for name in _CA_SETTINGS if said(name, environment)), None):
+    if given := next((name for name in _CA_SETTINGS if read_bao_variable(name, environment)), None):
         return f"{_name_variable(given, environment)} replaces the system's CAs; add the server's CA to it, or unset it"
     return fix
 
@@ -175,7 +187,7 @@ def _suggest_ca(environment: Mapping[str, str]) -> str:
 def _read_client_certificate(environment: Mapping[str, str]) -> tuple[str, str] | None:
     for suffix in ("", "_BYTES"):
         names = (f"CLIENT_CERT{suffix}", f"CLIENT_KEY{suffix}")
-        certificate, key = (said(name, environment) for name in names)
+        certificate, key = (read_bao_variable(name, environment) for name in names)
         if certificate and key:
             return certificate, key
         if certificate or key:
@@ -186,11 +198,11 @@ def _read_client_certificate(environment: Mapping[str, str]) -> tuple[str, str] 
     return None
 
 
-def _read_proxy(servers: OpenBaoPlace, environment: Mapping[str, str]) -> Proxy | None:
+def _read_proxy(servers: OpenBaoLocation, environment: Mapping[str, str]) -> Proxy | None:
     for name in ("PROXY_ADDR", "HTTP_PROXY"):
-        if url := said(name, environment):
-            proxy = parsed(url, _name_variable(name, environment))
-            if not is_here(proxy.host) and any(node.startswith("http:") for node in servers.nodes):
+        if url := read_bao_variable(name, environment):
+            proxy = parse_proxy_url(url, _name_variable(name, environment))
+            if not is_localhost(proxy.host) and any(node.startswith("http:") for node in servers.nodes):
                 raise ArgumentValueError(
                     f"the server address does not use TLS, so secrets sent through the proxy in {proxy.variable} "
                     "could be read on the network",
@@ -204,7 +216,7 @@ def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
     """The headers from ``VAULT_HEADERS`` and ``VAULT_MFA``, by lowercase name."""
     variable = _name_variable("HEADERS", environment)
     try:
-        given = json.loads(said("HEADERS", environment) or "{}")
+        given = json.loads(read_bao_variable("HEADERS", environment) or "{}")
     except (ValueError, RecursionError):
         given = None
     if not isinstance(given, dict) or not all(
@@ -218,7 +230,7 @@ def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
         raise ArgumentValueError(
             f"{variable} cannot set headers that start with X-Vault-", hint="use VAULT_TOKEN or VAULT_NAMESPACE instead"
         )
-    if mfa := said("MFA", environment):
+    if mfa := read_bao_variable("MFA", environment):
         given["X-Vault-MFA"] = mfa
     return {
         name.lower(): value.encode(errors="surrogateescape").decode("latin-1")  # sent as UTF-8

@@ -17,17 +17,17 @@ from ...errors import CorruptError, StoreError
 from ...model.info import Version
 from ...model.named_tuple import NamedTuple
 
-VALUE: Final = "value"
+VALUE_FIELD: Final = "value"
 """The field that holds an entry's value: ``bao kv get -field=value``."""
 
-_LATER: Final = frozenset({307, 412, 429, 472, 473})
+_RETRY_STATUSES: Final = frozenset({307, 412, 429, 472, 473})
 _UPGRADING: Final = ("Upgrading from non-versioned", "Waiting for the primary to upgrade")  # a moment after a mount
-_NONE_SUCH: Final = (AttributeError, KeyError, OverflowError, TypeError, ValueError)
-_REFUSED: Final = "check-and-set parameter did not match"
-_NEVER: Final = str(1 << 62)  # changes; a cluster counts them in 64 bits
+_MALFORMED_ERRORS: Final = (AttributeError, KeyError, OverflowError, TypeError, ValueError)
+_CAS_MISMATCH: Final = "check-and-set parameter did not match"
+_UNREACHABLE_INDEX: Final = str(1 << 62)  # changes; a cluster counts them in 64 bits
 
 
-class OpenBaoAnswer(NamedTuple):
+class OpenBaoResponse(NamedTuple):
     """One response from one server, or the reason why there was none.
 
     Attributes:
@@ -55,42 +55,42 @@ class OpenBaoAnswer(NamedTuple):
         return found if isinstance(found, dict) else {}
 
     @property
-    def done(self) -> bool:
+    def ok(self) -> bool:
         """Whether the server did what it was asked to."""
         return 200 <= self.status < 300
 
     @property
-    def serves(self) -> Literal["yes", "later", "no"]:
+    def availability(self) -> Literal["yes", "later", "no"]:
         """``yes``: this response is final; ``later``: retry here or on another server; ``no``: try another server."""
         if self.status in (0, 501) or (self.status == 503 and any("sealed" in each for each in self.errors)):
             return "no"
         if self.too_long:
             return "yes"
-        if self.status in _LATER or self.status >= 500:
+        if self.status in _RETRY_STATUSES or self.status >= 500:
             return "later"
-        return "later" if self.status == 400 and self.says(*_UPGRADING) else "yes"
+        return "later" if self.status == 400 and self.has_error(*_UPGRADING) else "yes"
 
     @property
     def refused(self) -> bool:
         """Whether a compare-and-set was refused, rightly or not."""
-        return self.status == 400 and self.says(_REFUSED)
+        return self.status == 400 and self.has_error(_CAS_MISMATCH)
 
     @property
     def unauthorized(self) -> bool:
         """Whether a policy does not allow this, or the token is not valid, or there is none."""
-        return self.status == 403 or (self.status == 400 and self.says("missing client token"))
+        return self.status == 403 or (self.status == 400 and self.has_error("missing client token"))
 
     @property
     def too_long(self) -> bool:
         """Whether the value is more than the server can keep.  Raft's limit is reported with 500."""
-        return self.status == 413 or self.says("value being too large")
+        return self.status == 413 or self.has_error("value being too large")
 
     @property
     def absent(self) -> bool:
         """Whether there is no such thing.  A 404 with a text means that there is no such engine or namespace."""
         return self.status == 404 and not self.errors
 
-    def says(self, *texts: str) -> bool:
+    def has_error(self, *texts: str) -> bool:
         """Whether one of these texts is among the errors."""
         return any(text in each for each in self.errors for text in texts)
 
@@ -110,22 +110,22 @@ class EntryState(NamedTuple):
 
     @property
     def revision(self) -> str | None:
-        """Its state, as `revision_of` has it: versions begin at 1 again after an entry's metadata were deleted."""
+        """Its state, as `parse_revision` has it: versions begin at 1 again after an entry's metadata were deleted."""
         return None if self.fields is None else f"{self.version}@{self.written}"
 
 
-def parsed(status: int, body: bytes | bytearray) -> OpenBaoAnswer:
+def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
     """The answer with that status and body; a body that is no JSON object (a proxy's page) counts as none."""
     try:
         document = json.loads(body) if body else {}
     except (ValueError, RecursionError):
         document = None
     if not isinstance(document, dict):
-        return OpenBaoAnswer(502 if 200 <= status < 300 else status, {})
-    return OpenBaoAnswer(status, document)
+        return OpenBaoResponse(502 if 200 <= status < 300 else status, {})
+    return OpenBaoResponse(status, document)
 
 
-def entry(answer: OpenBaoAnswer) -> EntryState:
+def parse_entry(answer: OpenBaoResponse) -> EntryState:
     """The entry in an answer to ``GET data/PATH`` with status 200 or 404.
 
     Raises (as all that follow):
@@ -133,63 +133,65 @@ def entry(answer: OpenBaoAnswer) -> EntryState:
     """
     metadata, fields = answer.data.get("metadata"), answer.data.get("data")
     version = metadata.get("version") if isinstance(metadata, dict) else None
-    if answer.done and not (isinstance(fields, dict) and isinstance(version, int)):
-        raise _odd("entry")
+    if answer.ok and not (isinstance(fields, dict) and isinstance(version, int)):
+        raise _make_malformed_error("entry")
     written = metadata.get("created_time") if isinstance(metadata, dict) else None
     return EntryState(
         version if isinstance(version, int) else 0, fields if isinstance(fields, dict) else None, str(written)
     )
 
 
-def text_of(fields: Mapping[str, Any]) -> str:
+def extract_text(fields: Mapping[str, Any]) -> str:
     """An entry's value: the field ``value``, or else all fields, as a JSON object."""
-    value = fields.get(VALUE, fields)
+    value = fields.get(VALUE_FIELD, fields)
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def living(metadata: Mapping[str, Any]) -> list[Version]:
+def list_readable_versions(metadata: Mapping[str, Any]) -> list[Version]:
     """The versions that can still be read, the oldest first, of what ``GET metadata/PATH`` answers."""
     try:
         now = _now()
         return [
-            Version(int(number), moment(each["created_time"]), int(number) == metadata["current_version"])
+            Version(int(number), parse_time(each["created_time"]), int(number) == metadata["current_version"])
             for number, each in sorted(metadata["versions"].items(), key=lambda item: int(item[0]))
-            if not each["destroyed"] and (not each["deletion_time"] or moment(each["deletion_time"]) > now)
+            if not each["destroyed"] and (not each["deletion_time"] or parse_time(each["deletion_time"]) > now)
         ]
-    except _NONE_SUCH:
-        raise _odd("secret metadata") from None
+    except _MALFORMED_ERRORS:
+        raise _make_malformed_error("secret metadata") from None
 
 
-def dates(metadata: Mapping[str, Any]) -> tuple[datetime, datetime | None] | None:
+def parse_dates(metadata: Mapping[str, Any]) -> tuple[datetime, datetime | None] | None:
     """The dates of an entry's creation and last write, from its metadata; ``None`` if it is deleted."""
-    versions = living(metadata)
+    versions = list_readable_versions(metadata)
     try:
-        return (moment(metadata["created_time"]), versions[-1].written) if versions and versions[-1].current else None
-    except _NONE_SUCH:
-        raise _odd("secret metadata") from None
+        return (
+            (parse_time(metadata["created_time"]), versions[-1].written) if versions and versions[-1].current else None
+        )
+    except _MALFORMED_ERRORS:
+        raise _make_malformed_error("secret metadata") from None
 
 
-def revision_of(metadata: Mapping[str, Any]) -> str | None:
+def parse_revision(metadata: Mapping[str, Any]) -> str | None:
     """The state of an entry, of its metadata; ``None`` if it is deleted."""
     try:
         number = metadata["current_version"]
         last = metadata["versions"].get(str(number))  # an entry may have metadata only
-        if last is None or last["destroyed"] or (last["deletion_time"] and moment(last["deletion_time"]) <= _now()):
+        if last is None or last["destroyed"] or (last["deletion_time"] and parse_time(last["deletion_time"]) <= _now()):
             return None
         return f"{number}@{last['created_time']}"
-    except _NONE_SUCH:
-        raise _odd("secret metadata") from None
+    except _MALFORMED_ERRORS:
+        raise _make_malformed_error("secret metadata") from None
 
 
-def names(answer: OpenBaoAnswer) -> list[str]:
+def parse_names(answer: OpenBaoResponse) -> list[str]:
     """The names in a folder, from an answer to ``LIST metadata/PATH``; none if there is no such folder."""
     found = [] if answer.absent else answer.data.get("keys")
     if not isinstance(found, list) or not all(isinstance(each, str) for each in found):
-        raise _odd("list of secrets")
+        raise _make_malformed_error("list of secrets")
     return found
 
 
-def moment(text: str) -> datetime:
+def parse_time(text: str) -> datetime:
     """A time as the server writes it (RFC 3339, nanoseconds), in UTC."""
     return datetime.fromisoformat(text).astimezone(UTC)
 
@@ -198,14 +200,14 @@ def _now() -> datetime:
     return datetime.now(UTC)
 
 
-def _odd(what: str) -> CorruptError:
+def _make_malformed_error(what: str) -> CorruptError:
     return CorruptError(
         f"unexpected response from the server: invalid {what} for a KV engine",
         hint="check BAO_ADDR and any proxy in front of the server",
     )
 
 
-def ahead(index: str) -> str:
+def make_future_index(index: str) -> str:
     """Turn an ``X-Vault-Index`` into one that the cluster will never reach.
 
     A standby that receives it forwards the request to the leader. OpenBao 2.7 writes the index as a Base64-encoded JSON
@@ -217,4 +219,4 @@ def ahead(index: str) -> str:
             return index
     except (AttributeError, KeyError, TypeError, ValueError):
         return index
-    return base64.b64encode(json.dumps({**found, "value": _NEVER}).encode()).decode()
+    return base64.b64encode(json.dumps({**found, "value": _UNREACHABLE_INDEX}).encode()).decode()

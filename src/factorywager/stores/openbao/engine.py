@@ -15,18 +15,18 @@ from ...flow import Flow
 from ...model import Info, Secret
 from ...model.ref import is_variable
 from ..abilities import Diagnosis
-from ..remote import OneByOne
+from ..remote import ConcurrentBulkMixin
 from ..store import Terms
-from .answers import VALUE, OpenBaoAnswer, names
-from .paths import folder_of, ref_of
+from .answers import VALUE_FIELD, OpenBaoResponse, parse_names
+from .paths import decode_ref, encode_folder
 from .session import OpenBaoSession
-from .translate import STORE, too_long, translate
+from .translate import STORE, make_too_long_error, translate
 
 # Bytes of a request, by default.  A longer one is answered before it is read, so that the answer may not be heard.
-_LONGEST: Final = 32 << 20
+_MAX_REQUEST_SIZE: Final = 32 << 20
 
 
-class OpenBaoEngine(OneByOne, ABC):
+class OpenBaoEngine(ConcurrentBulkMixin, ABC):
     """The base class of the stores for KV versions 1 and 2.
 
     Args:
@@ -65,69 +65,69 @@ class OpenBaoEngine(OneByOne, ABC):
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         found: list[Info] = []
-        folders = ["" if service is None else folder_of(service)]
+        folders = ["" if service is None else encode_folder(service)]
         while folders:
             folder = folders.pop()
-            for name, metadata in (yield from self._overview(folder, terms)).items():
+            for name, metadata in (yield from self._list_folder(folder, terms)).items():
                 if name.endswith("/"):
                     if service is None:
                         folders.append(folder + name)
                     continue
-                ref = ref_of(folder + name)
-                if ref is not None and (when := self._dates(metadata)) is not None:
+                ref = decode_ref(folder + name)
+                if ref is not None and (when := self._parse_dates(metadata)) is not None:
                     found.append(Info(*ref, self.name, *when))
         return sorted(found)
 
     def is_service(self, fields: Mapping[str, Any]) -> bool:
         """See `fields.FieldAccess`.  A secret with a ``value`` is one entry, unless it also has variables."""
-        return VALUE not in fields or any(map(is_variable, fields))
+        return VALUE_FIELD not in fields or any(map(is_variable, fields))
 
     @abstractmethod
-    def _overview(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
+    def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
         """The contents of a folder: the metadata of each entry, by name, and folders, whose names end with a slash."""
 
     @abstractmethod
-    def _dates(self, metadata: Any) -> tuple[datetime | None, datetime | None] | None:
+    def _parse_dates(self, metadata: Any) -> tuple[datetime | None, datetime | None] | None:
         """The dates of an entry's creation and last write; ``None`` if it is deleted."""
 
-    def _names(self, path: str, terms: Terms) -> Flow[builtins.list[str]]:
+    def _list_names(self, path: str, terms: Terms) -> Flow[builtins.list[str]]:
         """The names in the folder at a URL."""
-        return names((yield from self._ask(f"{path}?list=true", terms)))
+        return parse_names((yield from self._ask(f"{path}?list=true", terms)))
 
-    def _ask(self, path: str, terms: Terms) -> Flow[OpenBaoAnswer]:
+    def _ask(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
         """The engine's answer, also if there is nothing at the path."""
         answer = yield from self._session.ask("GET", path, terms)
         if answer.absent:
             yield from self._session.check_engine(self.version, terms)
-        elif not answer.done:
+        elif not answer.ok:
             if (yield from self._session.find_version(terms)):  # a policy does not cover the other version's paths
                 yield from self._session.check_engine(self.version, terms)
             raise translate(answer)
         return answer
 
 
-def with_value(fields: Mapping[str, Any] | None, value: Secret) -> Mapping[str, Any]:
+def replace_value(fields: Mapping[str, Any] | None, value: Secret) -> Mapping[str, Any]:
     """The fields of an entry with another value.
 
     Raises:
         ConflictError: it has none that is called so.
     """
-    if fields and VALUE not in fields:
+    if fields and VALUE_FIELD not in fields:
         raise ConflictError(
-            f"the secret has custom fields but no field named {VALUE!r}",
+            f"the secret has custom fields but no field named {VALUE_FIELD!r}",
             hint="change a field with `bao kv patch`, or read one with the reference "
             "fw://openbao@SERVICE/NAME?field=/FIELD",
         )
-    return {**(fields or {}), VALUE: value.reveal()}
+    return {**(fields or {}), VALUE_FIELD: value.reveal()}
 
 
-def body_of(document: Mapping[str, Any]) -> bytes:
+def encode_body(document: Mapping[str, Any]) -> bytes:
     """A request's body.
 
     Raises:
         TooLongError: no server would read it.
     """
     body = json.dumps(document).encode()
-    if len(body) > _LONGEST:
-        raise too_long()
+    if len(body) > _MAX_REQUEST_SIZE:
+        raise make_too_long_error()
     return body

@@ -8,13 +8,13 @@ from ...errors import FactoryWagerError
 from ...flow import Flow
 from ..abilities import Diagnosis
 from ..store import Terms
-from .access import address
+from .access import find_address
 from .session import OpenBaoSession
 
 
 def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> Flow[list[Diagnosis]]:
     """Findings about the server, the token and the engine; none if nothing names a server."""
-    if not place and address(os.environ) is None:
+    if not place and find_address(os.environ) is None:
         return []
     findings: list[Diagnosis] = []
     try:

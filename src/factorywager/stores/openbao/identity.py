@@ -11,13 +11,13 @@ from typing import Any, Final
 from ...errors import ArgumentValueError, AuthenticationError
 from ...flow import Flow, Lock
 from ..store import Terms
-from .access import login, said, wrapping
-from .answers import OpenBaoAnswer
+from .access import build_login_request, find_wrapping_token, read_bao_variable
+from .answers import OpenBaoResponse
 from .saved_token import find_saved_token
 from .translate import STORE, translate
 
 _RENEW: Final = "auth/token/renew-self"
-_EARLY: Final = 2 / 3  # the part of its lifetime after which a token is renewed, as in OpenBao's agent
+_RENEW_FRACTION: Final = 2 / 3  # the part of its lifetime after which a token is renewed, as in OpenBao's agent
 
 
 class OpenBaoIdentity:
@@ -32,7 +32,7 @@ class OpenBaoIdentity:
 
     def __init__(
         self,
-        post: Callable[[str, bytes, Terms, str | None], Flow[OpenBaoAnswer]],
+        post: Callable[[str, bytes, Terms, str | None], Flow[OpenBaoResponse]],
         address: Callable[[], str],
         environment: Mapping[str, str],
         ask: Callable[[Terms], Flow[Mapping[str, str]]] | None = None,
@@ -43,15 +43,15 @@ class OpenBaoIdentity:
         self._ask = ask
         self._token: str | None = None
         self._known = False  # whether there is a token, or that there is none
-        self._due = inf
+        self._renew_at = inf
         self._lock = Lock("the OpenBao login")  # so that a single-use secret is not sent twice
 
     def forget(self) -> None:
         """Look for a token anew when one is needed."""
-        self._token, self._known, self._due = None, False, inf
+        self._token, self._known, self._renew_at = None, False, inf
 
     @property
-    def is_nobody(self) -> bool:
+    def is_anonymous(self) -> bool:
         """Whether requests go without a token.  An agent, or a proxy, may have one for them."""
         return self._known and self._token is None
 
@@ -62,7 +62,7 @@ class OpenBaoIdentity:
             AuthenticationError: the server refuses the login.
         """
         found = self._token
-        if not self._known or monotonic() >= self._due:
+        if not self._known or monotonic() >= self._renew_at:
             yield self._lock.acquire(terms.deadline)
             try:
                 if not self._known:
@@ -70,9 +70,9 @@ class OpenBaoIdentity:
                         self._environment = yield from self._ask(terms)
                     self._token = (yield from self._find_token(terms)) or (yield from self._log_in(terms))
                     self._known = True
-                elif monotonic() >= self._due:
-                    self._due = inf  # if it cannot be renewed, it serves until it ends; then comes another login
-                    self._take((yield from self._post(_RENEW, b"{}", terms, self._token)))
+                elif monotonic() >= self._renew_at:
+                    self._renew_at = inf  # if it cannot be renewed, it serves until it ends; then comes another login
+                    self._accept_token((yield from self._post(_RENEW, b"{}", terms, self._token)))
                 found = self._token
             finally:
                 self._lock.release()
@@ -80,21 +80,21 @@ class OpenBaoIdentity:
 
     def _find_token(self, terms: Terms) -> Flow[str | None]:
         """The token in the environment; if that has no way to log in either, the one that ``bao login`` has saved."""
-        found = said("TOKEN", self._environment)
-        if not (found or wrapping(self._environment) or login(self._environment)):
+        found = read_bao_variable("TOKEN", self._environment)
+        if not (found or find_wrapping_token(self._environment) or build_login_request(self._environment)):
             found = yield from find_saved_token(self._address(), self._environment, terms.deadline)
         if found and not (found.isascii() and found.isprintable()):
             raise ArgumentValueError("the token contains invalid characters", hint="run `bao login` again")
         return found
 
     def _log_in(self, terms: Terms) -> Flow[str | None]:
-        wanted = login(self._environment)
+        wanted = build_login_request(self._environment)
         body = {} if wanted is None else dict(wanted.body)
-        if (wrapped := wrapping(self._environment)) is not None:
-            from .wrapping import unwrapped
+        if (wrapped := find_wrapping_token(self._environment)) is not None:
+            from .wrapping import unwrap_token
 
-            opened = yield from unwrapped(self._post, wrapped, terms)
-            if (given := self._take(opened)) is not None:
+            opened = yield from unwrap_token(self._post, wrapped, terms)
+            if (given := self._accept_token(opened)) is not None:
                 return given
             body["secret_id"] = str(opened.data.get("secret_id"))
         if wanted is None:
@@ -103,7 +103,7 @@ class OpenBaoIdentity:
             hint = "set BAO_ROLE_ID; the wrapping token contained an AppRole secret ID"
             raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE)
         answer = yield from self._post(wanted.path, json.dumps(body).encode(), terms, None)
-        given = self._take(answer)
+        given = self._accept_token(answer)
         if given is not None:
             return given
         if answer.status in (400, 403):
@@ -115,13 +115,13 @@ class OpenBaoIdentity:
             )
         raise translate(answer)
 
-    def _take(self, answer: OpenBaoAnswer) -> str | None:
+    def _accept_token(self, answer: OpenBaoResponse) -> str | None:
         """The token of an answer; when it is to be renewed is noted."""
         given: Any = answer.body.get("auth")
-        if not answer.done or not isinstance(given, dict):
+        if not answer.ok or not isinstance(given, dict):
             return None
         lasts = given.get("lease_duration")
         if given.get("renewable") is True and isinstance(lasts, int) and lasts > 0:
-            self._due = monotonic() + lasts * _EARLY
+            self._renew_at = monotonic() + lasts * _RENEW_FRACTION
         found = given.get("client_token")
         return found if isinstance(found, str) else None

@@ -11,40 +11,40 @@ from urllib.parse import quote, unquote
 
 from ...model import Ref
 
-TOP: Final = "/"
+ROOT_SERVICE: Final = "/"
 """The service of entries outside of any folder."""
 
 
-def folder_of(service: str) -> str:
+def encode_folder(service: str) -> str:
     """The path of a service, with a slash at its end unless it is the top."""
-    if service == TOP:
+    if service == ROOT_SERVICE:
         return ""
     parts = service.split("/")
     # an empty folder cannot be
-    return _segment(service) + "/" if "" in parts else "".join(f"{_segment(part)}/" for part in parts)
+    return _encode_segment(service) + "/" if "" in parts else "".join(f"{_encode_segment(part)}/" for part in parts)
 
 
-def path_of(ref: Ref) -> str:
+def encode_path(ref: Ref) -> str:
     """The path of an entry; no two entries have the same."""
-    return folder_of(ref.service) + _segment(ref.name)
+    return encode_folder(ref.service) + _encode_segment(ref.name)
 
 
-def ref_of(path: str) -> Ref | None:
-    """The entry at a path; ``None`` if `path_of` gives no entry that path, so that it cannot be asked for."""
+def decode_ref(path: str) -> Ref | None:
+    """The entry at a path; ``None`` if `encode_path` gives no entry that path, so that it cannot be asked for."""
     folder, _, name = path.rpartition("/")
     try:
-        ref = Ref(unquote(folder, errors="strict") or TOP, unquote(name, errors="strict"))
+        ref = Ref(unquote(folder, errors="strict") or ROOT_SERVICE, unquote(name, errors="strict"))
     except UnicodeDecodeError:
         return None
-    return ref if Ref.possible(*ref) and path_of(ref) == path else None
+    return ref if Ref.possible(*ref) and encode_path(ref) == path else None
 
 
-def url(path: str) -> str:
+def quote_path(path: str) -> str:
     """A path as part of a URL."""
     return quote(path, safe="/")
 
 
-def _segment(text: str) -> str:
+def _encode_segment(text: str) -> str:
     if text in (".", ".."):  # servers and proxies would resolve them
         return text.replace(".", "%2E")
     if text.isprintable() and "%" not in text and "/" not in text:

@@ -1,4 +1,4 @@
-"""`OpenBaoPlace`: the servers, and the engine on them: ``openbao://HOST[:PORT][,HOST[:PORT]…][/MOUNT]``."""
+"""`OpenBaoLocation`: the servers, and the engine on them: ``openbao://HOST[:PORT][,HOST[:PORT]…][/MOUNT]``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 
 from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
-from ..origin import origin, parse_base_url
+from ..origin import parse_base_url, parse_origin
 
 SCHEME: Final = "openbao"
 FORM: Final = f"{SCHEME}://HOST[:PORT][,HOST[:PORT]…][/MOUNT]"
@@ -18,11 +18,11 @@ MOUNT: Final = "secret"  # where a server in development mode has it, and most o
 UNIX: Final = "unix://"
 
 _PORT: Final = 8200  # of openbao://HOST; a URL in BAO_ADDR has the default port of its scheme
-_MOST_NODES: Final = 32
+_MAX_NODES: Final = 32
 _MOUNT: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*(?:/[A-Za-z0-9_][A-Za-z0-9_.-]*)*")
 
 
-class OpenBaoPlace(NamedTuple):
+class OpenBaoLocation(NamedTuple):
     """The servers of a cluster and the mount path of its KV engine.
 
     Attributes:
@@ -34,7 +34,7 @@ class OpenBaoPlace(NamedTuple):
     mount: str
 
 
-def place(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBaoPlace:
+def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBaoLocation:
     """The place in a store's name, after ``openbao://``; the environment may name the hosts instead.
 
     Args:
@@ -50,7 +50,7 @@ def place(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBao
         raise ArgumentValueError("invalid KV mount path", hint=f"expected {FORM}")
     if hosts:
         nodes = [
-            origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {FORM}")
+            parse_origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {FORM}")
             for host in hosts.split(",")
         ]
     elif address and address.startswith(UNIX) and (path := address.removeprefix(UNIX)):
@@ -61,9 +61,9 @@ def place(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBao
         raise ArgumentValueError(
             "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {FORM}"
         )
-    if len(nodes) > _MOST_NODES:
-        raise ArgumentValueError(f"too many servers: at most {_MOST_NODES} are supported", hint=f"expected {FORM}")
-    return OpenBaoPlace(tuple(dict.fromkeys(nodes)), mount)
+    if len(nodes) > _MAX_NODES:
+        raise ArgumentValueError(f"too many servers: at most {_MAX_NODES} are supported", hint=f"expected {FORM}")
+    return OpenBaoLocation(tuple(dict.fromkeys(nodes)), mount)
 
 
 def parse_address(url: str, variable: str = "BAO_ADDR") -> str:

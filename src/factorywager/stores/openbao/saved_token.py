@@ -13,10 +13,10 @@ from ...flow import Deadline, Flow
 from ...model.home import user_home
 from ...model.settings import PREFIX
 from ...transports.files.private import read_private
-from .access import LONGEST_TOKEN, said
+from .access import MAX_TOKEN_SIZE, read_bao_variable
 from .translate import STORE
 
-_LONGEST_FILE: Final = 1 << 20  # bytes
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes
 # The CLIs' configuration is HCL or JSON.  Its only valid key is token_helper, so this is all of HCL that it can hold.
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
 _STRING_OR_COMMENT: Final = rf"({_STRING})|(?:#|//).*|(?s:/\*.*?\*/)"
@@ -36,24 +36,26 @@ def find_saved_token(address: str, environment: Mapping[str, str], deadline: Dea
     """
     for path in _list_config_files(environment):
         if helper := _read_helper_setting(path, deadline):
-            if address == said("AGENT_ADDR", environment) and not path.endswith(".bao"):
-                address = said("ADDR", environment) or address  # only `bao` gives its helper the agent's address
+            if address == read_bao_variable("AGENT_ADDR", environment) and not path.endswith(".bao"):
+                address = (
+                    read_bao_variable("ADDR", environment) or address
+                )  # only `bao` gives its helper the agent's address
             return (yield from _run_helper(helper, address, deadline))
     # Only `bao` reads a token path, so `vault`'s file comes before VAULT_TOKEN_PATH, a name that scripts use too.
     if not environment.get("BAO_TOKEN_PATH") and (home := user_home()):
-        text = bytearray(LONGEST_TOKEN)
+        text = bytearray(MAX_TOKEN_SIZE)
         if found := read_private(os.path.realpath(f"{home}{os.sep}.vault-token"), memoryview(text)):
             return text[: found.st_size].decode(errors="replace").strip()
-    named = said("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
+    named = read_bao_variable("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
     return _read_file(named, deadline).strip() if named else ""
 
 
 def _list_config_files(environment: Mapping[str, str]) -> list[str]:
     home = user_home()
-    if named := said("CONFIG_PATH", environment):
+    if named := read_bao_variable("CONFIG_PATH", environment):
         return [home + named[1:] if home and named.startswith(("~/", f"~{os.sep}")) else named]
     # `vault` does not read BAO_ADDR, so its helper's token is not meant for a server that only that variable names.
-    only_bao = said("ADDR", os.environ) != (os.environ.get("VAULT_ADDR") or None)
+    only_bao = read_bao_variable("ADDR", os.environ) != (os.environ.get("VAULT_ADDR") or None)
     paths = [f"{home}{os.sep}{name}" for name in ((".bao",) if only_bao else (".vault", ".bao"))]
     return [path for path in paths if home and not os.path.isdir(path)]
 
@@ -85,7 +87,7 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
 
 
 def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
-    from ...transports.processes import Command, Finished, Run
+    from ...transports.processes import Command, ProcessResult, RunProcess
 
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
     environment |= {"BAO_ADDR": address, "VAULT_ADDR": address}
@@ -93,7 +95,7 @@ def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
     argv = [helper, "get"] if os.name == "nt" else ["/bin/sh", "-c", 'exec "$0" get', helper]
     hint = f"run `{helper} get` to see why, or set VAULT_TOKEN"
     try:
-        done: Finished = yield Run(Command(argv, environment), deadline, longest=LONGEST_TOKEN)
+        done: ProcessResult = yield RunProcess(Command(argv, environment), deadline, longest=MAX_TOKEN_SIZE)
     except DeadlineError:
         raise deadline.error(f"the token helper {helper} did not finish", hint=hint) from None
     if done.status:  # its messages may quote the token
@@ -105,9 +107,9 @@ def _read_file(path: str, deadline: Deadline) -> str:
     """A file's text; empty if there is no such file, as for the CLIs."""
     if path == os.devnull or not os.path.exists(path):
         return ""
-    from ...transports.files.reading import FileKind, read_named
+    from ...transports.files.reading import FileKind, read_user_file
 
-    kind = FileKind("a token or a CLI configuration", _LONGEST_FILE, hint="specify a file, or set VAULT_TOKEN")
-    return read_named(os.path.join(os.curdir, path) if path == "-" else path, kind, deadline).raw.decode(
+    kind = FileKind("a token or a CLI configuration", _MAX_FILE_SIZE, hint="specify a file, or set VAULT_TOKEN")
+    return read_user_file(os.path.join(os.curdir, path) if path == "-" else path, kind, deadline).raw.decode(
         errors="replace"
     )

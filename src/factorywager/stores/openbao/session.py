@@ -15,17 +15,17 @@ from typing import Final
 
 from ...errors import AuthenticationError, DeadlineError, StoreError, UnavailableError
 from ...flow import Deadline, Flow
-from ...transports.http import Http, Reply
-from ..remote import Quiet, pause
+from ...transports.http import HttpRequest, HttpResponse
+from ..remote import Throttle, back_off
 from ..store import Terms
-from .access import OpenBaoAccess, access
-from .answers import OpenBaoAnswer, ahead, parsed
+from .access import OpenBaoAccess, build_access
+from .answers import OpenBaoResponse, make_future_index, parse_response
 from .identity import OpenBaoIdentity
 from .place import UNIX, UNVERSIONED, parse_address
 from .translate import STORE, translate
 
-_TURN: Final = 5.0  # seconds for one server of several; an election took 4.3 to 4.7
-_ROUNDS: Final = 3  # in which no server can be reached; a kept connection may have ended, or a server be restarting
+_NODE_TIMEOUT: Final = 5.0  # seconds for one server of several; an election took 4.3 to 4.7
+_MAX_ROUNDS: Final = 3  # in which no server can be reached; a kept connection may have ended, or a server be restarting
 _INDEX: Final = "X-Vault-Index"
 
 
@@ -53,22 +53,22 @@ class OpenBaoSession:
             environment,
             login,
         )
-        self._turn = 0
-        self._quiet = Quiet()
-        self._begin()
+        self._node_index = 0
+        self._throttle = Throttle()
+        self._reset()
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         self._begun = False
         self._version: str | None = None  # of the KV engine, once it is known
         self._unlisted: str | None = None  # the server that the last response redirected to, if it is not one of ours
-        self._engine: OpenBaoAnswer | None = None  # a server's answer about it, until that is needed
+        self._engine: OpenBaoResponse | None = None  # a server's answer about it, until that is needed
         self._index = ""
 
     @property
     def access(self) -> OpenBaoAccess:
         """The way to the servers, as the environment defines it at the first request."""
         if self._access is None:
-            self._access = access(self._text, self._environment)
+            self._access = build_access(self._text, self._environment)
         return self._access
 
     def close(self) -> None:
@@ -77,13 +77,13 @@ class OpenBaoSession:
             self._access.client.close()
         self._access = None
         self._identity.forget()
-        self._begin()
+        self._reset()
 
     # --- asking -------------------------------------------------------------------------------
 
     def ask(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
-    ) -> Flow[OpenBaoAnswer]:
+    ) -> Flow[OpenBaoResponse]:
         """The cluster's answer to what may be sent again: a question, or a change that is the same done twice.
 
         Args:
@@ -95,16 +95,16 @@ class OpenBaoSession:
             UnavailableError: no server can be reached, or all are sealed.
             DeadlineError: none served in time.
         """
-        away = turn = 0
+        unreachable = turn = 0
         renewed = False
         while True:
             begins = token == "" and not self._begun
             answer = yield from (
-                self.send("GET", self._about_engine, terms)
+                self.send("GET", self._mount_info_path, terms)
                 if begins
                 else self.send(method, path, terms, body, token=token)
             )
-            if token == "" and answer.unauthorized and (yield from self._expired(terms)):
+            if token == "" and answer.unauthorized and (yield from self._check_token_expired(terms)):
                 if not answer.errors:  # the server always gives a reason
                     raise AuthenticationError(
                         f"a proxy or firewall in front of {self._describe_servers()} rejected the request",
@@ -112,7 +112,7 @@ class OpenBaoSession:
                         store=STORE,
                         native=answer.status,
                     )
-                if self._identity.is_nobody:
+                if self._identity.is_anonymous:
                     hint = "run `bao login`, or set BAO_TOKEN"
                     raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE, native=answer.status)
                 if renewed:
@@ -124,70 +124,70 @@ class OpenBaoSession:
                     )
                 renewed = True
                 continue
-            if answer.serves == "yes":
+            if answer.availability == "yes":
                 if begins:
                     self._begun, self._engine = True, answer
-                if not begins or (method, path) == ("GET", self._about_engine):
+                if not begins or (method, path) == ("GET", self._mount_info_path):
                     return answer
                 continue
-            away = away + 1 if answer.serves == "no" else 0
-            if away >= _ROUNDS * len(self.access.place.nodes):
+            unreachable = unreachable + 1 if answer.availability == "no" else 0
+            if unreachable >= _MAX_ROUNDS * len(self.access.place.nodes):
                 raise translate(answer)
-            if away % len(self.access.place.nodes):
+            if unreachable % len(self.access.place.nodes):
                 continue
             turn += 1
             yield from self.pause(turn, terms)
 
     def send(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
-    ) -> Flow[OpenBaoAnswer]:
+    ) -> Flow[OpenBaoResponse]:
         """One try, at one server.  Only a final answer shows whether a change happened."""
         if token == "":
             token = yield from self._identity.token(terms)
-        yield from self._quiet.keep(terms.deadline)
-        nodes, turn = self.access.place.nodes, self._turn
+        yield from self._throttle.wait(terms.deadline)
+        nodes, turn = self.access.place.nodes, self._node_index
         deadline = terms.deadline
         if len(nodes) > 1:
-            deadline = Deadline(min(_TURN, _TURN if (left := deadline.remaining()) is None else left))
+            deadline = Deadline(min(_NODE_TIMEOUT, _NODE_TIMEOUT if (left := deadline.remaining()) is None else left))
         node = nodes[turn % len(nodes)]
         base = "http://localhost" if node.startswith(UNIX) else node
-        request = Http(
+        request = HttpRequest(
             self.access.client, method, f"{base}/v1/{path}", deadline, headers=self._headers(token, body), body=body
         )
         try:
-            reply: Reply = yield request
+            reply: HttpResponse = yield request
         except (UnavailableError, DeadlineError) as error:
             if terms.deadline.passed:
                 raise
-            self.move_on(turn)
-            return OpenBaoAnswer(
+            self.switch_node(turn)
+            return OpenBaoResponse(
                 504 if isinstance(error, DeadlineError) else 0, {}, error
             )  # one that hangs may come back
         if index := reply.headers.get(_INDEX):
-            self._index = ahead(index)
-        answer = parsed(reply.status, reply.body)._replace(wait=reply.wait)
+            self._index = make_future_index(index)
+        answer = parse_response(reply.status, reply.body)._replace(wait=reply.retry_after)
         reply.body[:] = bytes(len(reply.body))
         if answer.status == 429:  # a limit is the cluster's, and not that of one server
-            self._quiet.heed(answer.wait)
-        if answer.serves != "yes":
-            self.move_on(turn, reply.headers.get("Location"))
+            self._throttle.record_retry_after(answer.wait)
+        if answer.availability != "yes":
+            self.switch_node(turn, reply.headers.get("Location"))
         return answer
 
-    def move_on(self, turn: int | None = None, location: str | None = None) -> None:
+    def switch_node(self, turn: int | None = None, location: str | None = None) -> None:
         """Ask another server from now on: the one that a redirect names, if it is one of ours, else the next.
 
         Args:
             turn: whose answer this is about; if another thread has moved on since, nothing happens.
         """
         nodes = self.access.place.nodes
-        if turn is not None and turn != self._turn:
+        if turn is not None and turn != self._node_index:
             return
         try:
-            leading = parse_address(location.partition("/v1/")[0]) if location else None
+            leader = parse_address(location.partition("/v1/")[0]) if location else None
         except StoreError:
-            leading = None
-        self._unlisted = None if leading in nodes else leading
-        self._turn = nodes.index(leading) if leading in nodes else (self._turn + 1) % len(nodes)
+            leader = None
+        self._unlisted = None if leader in nodes else leader
+        self._node_index = nodes.index(leader) if leader in nodes else (self._node_index + 1) % len(nodes)
 
     def pause(self, turn: int, terms: Terms) -> Flow[None]:
         """Let some time pass before each try but the first, more each time; never the same for two callers.
@@ -198,25 +198,25 @@ class OpenBaoSession:
         hint = "run `bao status` to check whether the cluster has a leader"
         if self._unlisted is not None:
             hint = f"the server redirects to {self._unlisted}; if you trust it, add it to BAO_ADDR, after a comma"
-        yield from pause(turn, terms.deadline, hint)
+        yield from back_off(turn, terms.deadline, hint)
 
     # --- understanding ------------------------------------------------------------------------
 
-    def _expired(self, terms: Terms) -> Flow[bool]:
+    def _check_token_expired(self, terms: Terms) -> Flow[bool]:
         """Return whether a request was denied because of its token. The error is the same as for a policy."""
         answer = yield from self.send("GET", "auth/token/lookup-self", terms)
-        if answer.unauthorized and not self._identity.is_nobody:
+        if answer.unauthorized and not self._identity.is_anonymous:
             self._identity.forget()
         return answer.unauthorized
 
     def find_version(self, terms: Terms) -> Flow[str | None]:
         """The version of the KV engine at the mount; ``None`` if there is none, or the server does not tell."""
         if self._version is None:
-            answer = self._engine = self._engine or (yield from self.ask("GET", self._about_engine, terms))
+            answer = self._engine = self._engine or (yield from self.ask("GET", self._mount_info_path, terms))
             mount, path = f"{self.access.place.mount}/", answer.data.get("path")
             # NAMESPACE/MOUNT is reported without its namespace, and MOUNT/FOLDER without its folder
             is_mount = mount == path or (mount.endswith(f"/{path}") and not mount.startswith(str(path)))
-            if answer.done and is_mount and answer.data.get("type") in ("kv", "generic"):
+            if answer.ok and is_mount and answer.data.get("type") in ("kv", "generic"):
                 options = answer.data.get("options")
                 self._version = "2" if isinstance(options, dict) and options.get("version") == "2" else "1"
         return self._version
@@ -238,7 +238,7 @@ class OpenBaoSession:
                 hint="check the port and the path in the server address",
                 store=STORE,  # no `native`: a gateway's 404 must not delete the offline cache
             )
-        if answer is not None and not answer.done:
+        if answer is not None and not answer.ok:
             raise translate(answer)
         if found is None:
             raise UnavailableError(
@@ -255,7 +255,7 @@ class OpenBaoSession:
         return ", ".join(self.access.place.nodes)
 
     @property
-    def _about_engine(self) -> str:
+    def _mount_info_path(self) -> str:
         return f"sys/internal/ui/mounts/{self.access.place.mount}"
 
     def _headers(self, token: str | None, body: bytes | None) -> Mapping[str, str]:

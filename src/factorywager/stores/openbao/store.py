@@ -18,14 +18,22 @@ from ...model import Ref, Secret
 from ...model.info import Version
 from ..abilities import revised
 from ..fields import Fields, FieldsChange
-from ..remote import each
+from ..remote import map_names
 from ..store import Options, Terms
-from .answers import VALUE, EntryState, dates, entry, living, revision_of, text_of
-from .engine import OpenBaoEngine, body_of, with_value
-from .paths import folder_of, path_of, ref_of, url
+from .answers import (
+    VALUE_FIELD,
+    EntryState,
+    extract_text,
+    list_readable_versions,
+    parse_dates,
+    parse_entry,
+    parse_revision,
+)
+from .engine import OpenBaoEngine, encode_body, replace_value
+from .paths import decode_ref, encode_folder, encode_path, quote_path
 from .translate import translate
 
-_MARK: Final = "factorywager"  # the custom metadata key that names an entry's owner
+_OWNER_KEY: Final = "factorywager"  # the custom metadata key that names an entry's owner
 _PAGE: Final = 200  # entries; each has some hundred bytes for each of its versions
 
 
@@ -41,14 +49,16 @@ class OpenBaoStore(OpenBaoEngine):
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         found = yield from self._read(ref, terms)
-        return None if found.fields is None else Secret(text_of(found.fields))
+        return None if found.fields is None else Secret(extract_text(found.fields))
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        yield from self._change(ref, terms, lambda found: with_value(found.fields, value))
+        yield from self._change(ref, terms, lambda found: replace_value(found.fields, value))
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         return (
-            yield from self._change(ref, terms, lambda found: {VALUE: value.reveal()} if found.fields is None else None)
+            yield from self._change(
+                ref, terms, lambda found: {VALUE_FIELD: value.reveal()} if found.fields is None else None
+            )
         )
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -58,10 +68,10 @@ class OpenBaoStore(OpenBaoEngine):
             found = yield from self._read(ref, terms)
             if found.fields is None or found.version != (sent or found.version):  # or there was a write since
                 return sent > 0
-            answer = yield from self._session.send("DELETE", self._url("data", path_of(ref)), terms)
-            if answer.done:
+            answer = yield from self._session.send("DELETE", self._url("data", encode_path(ref)), terms)
+            if answer.ok:
                 return True
-            if answer.serves == "yes":
+            if answer.availability == "yes":
                 raise translate(answer)
             sent, turn = found.version, turn + 1
             yield from self._session.pause(turn, terms)
@@ -69,7 +79,7 @@ class OpenBaoStore(OpenBaoEngine):
     # --- for two who change the same ----------------------------------------------------------
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        found = {name: revision_of(each) for name, each in (yield from self._entries(service, terms)).items()}
+        found = {name: parse_revision(each) for name, each in (yield from self._entries(service, terms)).items()}
         return {name: revision for name, revision in found.items() if revision is not None}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
@@ -78,7 +88,7 @@ class OpenBaoStore(OpenBaoEngine):
         def fields(found: EntryState) -> Mapping[str, Any]:
             if found.revision != revision:
                 raise revised(self.name, ref)
-            return {} if value is None else with_value(found.fields, value)
+            return {} if value is None else replace_value(found.fields, value)
 
         if value is None:
             fields((yield from self._read(ref, terms)))
@@ -86,21 +96,21 @@ class OpenBaoStore(OpenBaoEngine):
             return None
         yield from self._change(ref, terms, fields)
         found = yield from self._read(ref, terms)
-        if found.fields is None or text_of(found.fields) != value.reveal():
+        if found.fields is None or extract_text(found.fields) != value.reveal():
             raise revised(self.name, ref)
         return found.revision
 
     def owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         entries = yield from self._entries(service, terms)
-        marks = {name: (each.get("custom_metadata") or {}).get(_MARK) for name, each in entries.items()}
+        marks = {name: (each.get("custom_metadata") or {}).get(_OWNER_KEY) for name, each in entries.items()}
         return {name: mark for name, mark in marks.items() if mark is not None}
 
     def own(self, ref: Ref, owner: str, terms: Terms) -> Flow[None]:
-        path = self._url("metadata", path_of(ref))
+        path = self._url("metadata", encode_path(ref))
         others = (yield from self._ask(path, terms)).data.get("custom_metadata") or {}
-        body = json.dumps({"custom_metadata": {**others, _MARK: owner}}).encode()
+        body = json.dumps({"custom_metadata": {**others, _OWNER_KEY: owner}}).encode()
         answer = yield from self._session.ask("POST", path, terms, body)
-        if not answer.done:
+        if not answer.ok:
             raise translate(answer)
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
@@ -109,11 +119,11 @@ class OpenBaoStore(OpenBaoEngine):
         mount = self._session.access.place.mount
         found = []
         for at in range(0, len(names), _PAGE):
-            places = {name: path_of(Ref(service, name)) for name in names[at : at + _PAGE]}
+            places = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
             paths = {f"{mount}/{part}/{place}": name for name, place in places.items() for part in parts}
             body = json.dumps({"paths": list(paths)}).encode()
             answer = yield from self._session.ask("POST", "sys/capabilities-self", terms, body)
-            allowed = answer.data if answer.done else {}
+            allowed = answer.data if answer.ok else {}
             found += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
         return {*found}
 
@@ -134,12 +144,12 @@ class OpenBaoStore(OpenBaoEngine):
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
         """The readable versions; of a deleted entry, those before the deleted one."""
-        answer = yield from self._ask(self._url("metadata", path_of(ref)), terms)
-        return [] if answer.absent else living(answer.data)
+        answer = yield from self._ask(self._url("metadata", encode_path(ref)), terms)
+        return [] if answer.absent else list_readable_versions(answer.data)
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         found = yield from self._read(ref, terms, number)
-        return None if found.fields is None else Secret(text_of(found.fields))
+        return None if found.fields is None else Secret(extract_text(found.fields))
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         earlier = yield from self._read(ref, terms, number)
@@ -150,15 +160,15 @@ class OpenBaoStore(OpenBaoEngine):
         yield from self._change(ref, terms, lambda _: earlier.fields)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
-        answer = yield from self._session.ask("DELETE", self._url("metadata", path_of(ref)), terms)
-        if not answer.done:
+        answer = yield from self._session.ask("DELETE", self._url("metadata", encode_path(ref)), terms)
+        if not answer.ok:
             raise translate(answer)
 
     # --- the engine ---------------------------------------------------------------------------
 
     def _read(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[EntryState]:
         """An entry, or one of its versions.  The last one is number 0, as the engine has it."""
-        return entry((yield from self._ask(f"{self._url('data', path_of(ref))}?version={version}", terms)))
+        return parse_entry((yield from self._ask(f"{self._url('data', encode_path(ref))}?version={version}", terms)))
 
     def _change(self, ref: Ref, terms: Terms, make: Callable[[EntryState], Mapping[str, Any] | None]) -> Flow[bool]:
         """Replace exactly the version that was read; read anew until that has succeeded.
@@ -172,7 +182,7 @@ class OpenBaoStore(OpenBaoEngine):
         Returns:
             Whether it was changed.
         """
-        doubtful: EntryState | None = None
+        unconfirmed: EntryState | None = None
         refused = -1
         turn = 0
         while True:
@@ -180,44 +190,44 @@ class OpenBaoStore(OpenBaoEngine):
                 yield from self._session.pause(turn, terms)
                 turn += 1
                 found = yield from self._read(ref, terms)
-                if doubtful is not None and found.version >= doubtful.version:
-                    if doubtful[:2] == (yield from self._read(ref, terms, doubtful.version))[:2]:
+                if unconfirmed is not None and found.version >= unconfirmed.version:
+                    if unconfirmed[:2] == (yield from self._read(ref, terms, unconfirmed.version))[:2]:
                         return True
-                    doubtful = None
+                    unconfirmed = None
             except StoreError as error:
-                if doubtful is not None:
+                if unconfirmed is not None:
                     error.message += "; the value may or may not have been stored"
                 raise
             if refused == found.version:  # a spurious rejection or a stale server; the leader has neither problem
-                self._session.move_on()
+                self._session.switch_node()
             fields = make(found)
             if fields is None:
                 return False
-            body = body_of({"data": fields, "options": {"cas": found.version}})
-            answer = yield from self._session.send("POST", self._url("data", path_of(ref)), terms, body)
-            if answer.done:
+            body = encode_body({"data": fields, "options": {"cas": found.version}})
+            answer = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
+            if answer.ok:
                 return True
             if answer.refused:
                 refused = found.version
-            elif answer.serves != "yes":
-                doubtful = EntryState(found.version + 1, fields)
+            elif answer.availability != "yes":
+                unconfirmed = EntryState(found.version + 1, fields)
             else:
                 raise translate(answer)
 
     def _entries(self, service: str, terms: Terms) -> Flow[dict[str, Any]]:
         """The metadata of a service's entries, by name."""
-        folder = folder_of(service)
-        found = yield from self._overview(folder, terms)
-        refs = {name: ref_of(folder + name) for name in found if not name.endswith("/")}
+        folder = encode_folder(service)
+        found = yield from self._list_folder(folder, terms)
+        refs = {name: decode_ref(folder + name) for name in found if not name.endswith("/")}
         return {ref.name: found[name] for name, ref in refs.items() if ref is not None}
 
-    def _overview(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
+    def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
         found: dict[str, Any] = {}
         last = ""
         while True:
-            query = f"?list=true&limit={_PAGE}&after={url(last)}"
+            query = f"?list=true&limit={_PAGE}&after={quote_path(last)}"
             answer = yield from self._session.ask("GET", self._url("detailed-metadata", folder) + query, terms)
-            page = answer.data.get("key_info") if answer.done else None
+            page = answer.data.get("key_info") if answer.ok else None
             if not isinstance(page, dict):
                 break
             fresh = page.keys() - found.keys()
@@ -228,16 +238,16 @@ class OpenBaoStore(OpenBaoEngine):
         if found and answer.absent:  # the last page was full
             return found
         # Vault has no such list, and a policy may not allow it
-        there = yield from self._names(self._url("metadata", folder), terms)
+        existing = yield from self._list_names(self._url("metadata", folder), terms)
 
         def look(name: str) -> Flow[Any]:
             return (yield from self._ask(self._url("metadata", folder + name), terms)).data
 
-        entries = yield from each([name for name in there if not name.endswith("/")], look, terms, reads=True)
-        return {name: entries.get(name, {}) for name in there}
+        entries = yield from map_names([name for name in existing if not name.endswith("/")], look, terms, reads=True)
+        return {name: entries.get(name, {}) for name in existing}
 
-    def _dates(self, metadata: Any) -> tuple[datetime, datetime | None] | None:
-        return dates(metadata)
+    def _parse_dates(self, metadata: Any) -> tuple[datetime, datetime | None] | None:
+        return parse_dates(metadata)
 
     def _url(self, part: str, path: str) -> str:
-        return f"{self._session.access.place.mount}/{part}/{url(path)}"
+        return f"{self._session.access.place.mount}/{part}/{quote_path(path)}"

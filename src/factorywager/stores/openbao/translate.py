@@ -10,45 +10,45 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
-from .answers import OpenBaoAnswer
+from .answers import OpenBaoResponse
 
 STORE = "openbao"
 
 _MOUNT_HINT = "run `bao secrets list` to see the mounts, then specify the store as openbao://HOST/MOUNT"
 
 
-def translate(answer: OpenBaoAnswer) -> StoreError:
+def translate(answer: OpenBaoResponse) -> StoreError:
     """The error for an answer that is final and did not do what was asked."""
-    error = answer.failure or _meant(answer)
+    error = answer.failure or _make_error(answer)
     error.store = STORE
     error.native = answer.status or None
     return error
 
 
-def too_long() -> TooLongError:
+def make_too_long_error() -> TooLongError:
     """The error for a value that a server does not take, or not keep."""
     return TooLongError(
         "value too long for the server", hint="keep the data in an encrypted file and store only its key", store=STORE
     )
 
 
-def _meant(answer: OpenBaoAnswer) -> StoreError:  # noqa: PLR0911 - a table
+def _make_error(answer: OpenBaoResponse) -> StoreError:  # noqa: PLR0911 - a table
     if answer.too_long:
-        return too_long()
+        return make_too_long_error()
     match answer.status:
         case 403:
             return AccessDeniedError(
                 "permission denied by the token's policies",
                 hint="run `bao token capabilities MOUNT/data/PATH` to see what the token can do",
             )
-        case 404 if answer.says("no handler for route"):
+        case 404 if answer.has_error("no handler for route"):
             return UnavailableError("no secrets engine is mounted at this path", hint=_MOUNT_HINT)
-        case 404 if answer.says("namespace not found"):
+        case 404 if answer.has_error("namespace not found"):
             return UnavailableError("namespace not found on the server", hint="check BAO_NAMESPACE")
         case 400 if answer.refused:
             return ConflictError("another process is changing this secret", hint="try again")
         case 501:
             return UnavailableError.for_now("the server is not initialized", hint="run `bao operator init`")
-        case 503 if answer.says("sealed"):
+        case 503 if answer.has_error("sealed"):
             return UnavailableError.for_now("the server is sealed", hint="run `bao operator unseal`")
     return PlatformError("the server rejected the request", hint="check the server's log or audit log for the reason")

@@ -9,9 +9,9 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ..fields import Fields, FieldsChange
 from ..store import Options, Terms
-from .answers import text_of
-from .engine import OpenBaoEngine, body_of, with_value
-from .paths import path_of, url
+from .answers import extract_text
+from .engine import OpenBaoEngine, encode_body, replace_value
+from .paths import encode_path, quote_path
 from .place import UNVERSIONED
 from .session import OpenBaoSession
 from .translate import translate
@@ -35,12 +35,12 @@ class UnversionedStore(OpenBaoEngine):
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         fields = yield from self._fields(ref, terms)
-        return None if fields is None else Secret(text_of(fields))
+        return None if fields is None else Secret(extract_text(fields))
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         """Keep other fields as they were a moment ago: the engine has no conditional write."""
         fields = yield from self._fields(ref, terms)
-        yield from self._change("POST", ref, terms, body_of(with_value(fields, value)))
+        yield from self._change("POST", ref, terms, encode_body(replace_value(fields, value)))
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the entry for good: the engine keeps nothing of it."""
@@ -56,25 +56,25 @@ class UnversionedStore(OpenBaoEngine):
         """As in `set`, the write has no condition.  The engine rejects a secret without fields, so that is deleted."""
         fields = make((yield from self._fields(ref, terms)) or {})
         if fields:
-            yield from self._change("POST", ref, terms, body_of(fields))
+            yield from self._change("POST", ref, terms, encode_body(fields))
         elif fields is not None:
             yield from self._change("DELETE", ref, terms)
         return fields is not None
 
     def _fields(self, ref: Ref, terms: Terms) -> Flow[Mapping[str, Any] | None]:
-        answer = yield from self._ask(self._url(path_of(ref)), terms)
+        answer = yield from self._ask(self._url(encode_path(ref)), terms)
         return None if answer.absent else answer.data
 
     def _change(self, method: str, ref: Ref, terms: Terms, body: bytes | None = None) -> Flow[None]:
-        answer = yield from self._session.ask(method, self._url(path_of(ref)), terms, body)
-        if not answer.done:
+        answer = yield from self._session.ask(method, self._url(encode_path(ref)), terms, body)
+        if not answer.ok:
             raise translate(answer)
 
-    def _overview(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
-        return dict.fromkeys((yield from self._names(self._url(folder), terms)))
+    def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
+        return dict.fromkeys((yield from self._list_names(self._url(folder), terms)))
 
-    def _dates(self, metadata: Any) -> tuple[None, None]:
+    def _parse_dates(self, metadata: Any) -> tuple[None, None]:
         return None, None
 
     def _url(self, path: str) -> str:
-        return f"{self._session.access.place.mount}/{url(path)}"
+        return f"{self._session.access.place.mount}/{quote_path(path)}"

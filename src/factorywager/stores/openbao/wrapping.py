@@ -12,16 +12,16 @@ from typing import Final
 from ...errors import AuthenticationError
 from ...flow import Flow, Lock
 from ..store import Terms
-from .answers import OpenBaoAnswer
+from .answers import OpenBaoResponse
 from .translate import STORE, translate
 
 _lock: Final = Lock("the OpenBao wrapping token")
-_opened: Final[dict[str, OpenBaoAnswer]] = {}
+_opened: Final[dict[str, OpenBaoResponse]] = {}
 
 
-def unwrapped(
-    post: Callable[[str, bytes, Terms, str | None], Flow[OpenBaoAnswer]], wrapping: str, terms: Terms
-) -> Flow[OpenBaoAnswer]:
+def unwrap_token(
+    post: Callable[[str, bytes, Terms, str | None], Flow[OpenBaoResponse]], wrapping: str, terms: Terms
+) -> Flow[OpenBaoResponse]:
     """The content of a wrapping token.
 
     Args:
@@ -35,20 +35,20 @@ def unwrapped(
         if wrapping not in _opened:
             known = yield from post("sys/wrapping/lookup", json.dumps({"token": wrapping}).encode(), terms, None)
             made = known.data.get("creation_path")
-            if known.done and not str(made).startswith("auth/"):  # a thief who opens one can wrap something else
+            if known.ok and not str(made).startswith("auth/"):  # a thief who opens one can wrap something else
                 raise AuthenticationError(
                     "the wrapping token contains neither a token nor an AppRole secret ID",
                     hint="revoke it and ask for a new one; it may have been intercepted and replaced",
                     store=STORE,
                 )
-            answer = known if not known.done else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
+            answer = known if not known.ok else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
             if answer.status == 400:
                 raise AuthenticationError(
                     "the wrapping token has already been used or has expired",
                     hint="ask for a new one; if you did not use it yourself, revoke the credentials it contained",
                     store=STORE,
                 )
-            if not answer.done:
+            if not answer.ok:
                 raise translate(answer)
             _opened[wrapping] = answer
         return _opened[wrapping]

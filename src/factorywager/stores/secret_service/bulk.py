@@ -7,45 +7,45 @@ from collections.abc import Sequence
 from ...errors import AmbiguousError, CorruptError, StoreError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.several import Several
+from ...model.several import PartialValues
 from . import messages as api
 from .conversation import Conversation
 from .items import (
     Matches,
-    choose,
+    choose_items,
     decrypt_all,
     delete_item,
-    fetch,
-    identify,
+    fetch_ciphertexts,
+    identify_items,
     identify_new,
     read_entry,
     read_many,
-    reveal_default,
-    reveal_hidden,
     search_service,
+    unlock_candidate_collections,
+    unlock_default_for_search,
 )
-from .states import MOST_LISTINGS
-from .translate import VanishedError, checked
+from .states import MAX_LISTINGS
+from .translate import VanishedError, check_reply
 
 _MANY_NAMES = 16  # from here on, one more search that turns out to be useless adds little
 
 
-def read_service(conversation: Conversation, service: str, names: Sequence[str] | None) -> Flow[Several[Secret]]:
+def read_service(conversation: Conversation, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     """Values by name, of these names or of all; absent ones are left out."""
-    paths = conversation.link.paths
+    paths = conversation.connection.paths
     if names is None:
-        for _ in range(MOST_LISTINGS):
-            since = paths.now
-            found = yield from _all(conversation, service)
-            if paths.unchanged(since):  # otherwise an entry may have moved to an item that was already listed
+        for _ in range(MAX_LISTINGS):
+            since = paths.position
+            found = yield from _search_all(conversation, service)
+            if paths.is_unchanged(since):  # otherwise an entry may have moved to an item that was already listed
                 break
         return (yield from _read(conversation, service, found, since))
-    yield from conversation.link.recall_paths(service, len(names), conversation.deadline)
+    yield from conversation.connection.recall_paths(service, len(names), conversation.deadline)
     known = yield from _read_known(conversation, service, names)
-    values = Several(known)
+    values = PartialValues(known)
     rest = [name for name in names if name not in known]
     if rest:
-        since = paths.now
+        since = paths.position
         listed = yield from _search_small_service(conversation, service, rest)
         found = (yield from search_names(conversation, service, rest)) if listed is None else listed
         others = yield from _read(conversation, service, found, since)
@@ -56,31 +56,33 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
 
 def _read_known(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Secret]]:
     """The values that need no search; a path counts if it is still known when the reply is here."""
-    link = conversation.link
-    paths = link.paths
+    connection = conversation.connection
+    paths = connection.paths
     if paths.unidentified:
-        yield from identify_new(link, conversation.deadline)
-    since = paths.now
+        yield from identify_new(connection, conversation.deadline)
+    since = paths.position
     known = paths.find_all(service, names)
-    encrypted = yield from fetch(link, list(known.values()), conversation.deadline)
+    encrypted = yield from fetch_ciphertexts(connection, list(known.values()), conversation.deadline)
     if paths.unidentified:
         return {}
-    quiet, still = paths.unchanged(since), paths.find_all(service, known)
+    quiet, still = paths.is_unchanged(since), paths.find_all(service, known)
     certain = {
         name: encrypted[path]
         for name, path in known.items()
-        if path in encrypted and still.get(name) == path and (quiet or not paths.changed(path, since))
+        if path in encrypted and still.get(name) == path and (quiet or not paths.has_changed(path, since))
     }
-    values = zip(certain, decrypt_all(link, certain.values()), strict=True)
+    values = zip(certain, decrypt_all(connection, certain.values()), strict=True)
     return {name: value for name, value in values if not value.empty}  # `read_many` reports why one is empty
 
 
-def _read(conversation: Conversation, service: str, found: dict[str, Matches], since: int) -> Flow[Several[Secret]]:
+def _read(
+    conversation: Conversation, service: str, found: dict[str, Matches], since: int
+) -> Flow[PartialValues[Secret]]:
     """The values of what was found after ``since``; entries with one item are remembered."""
-    link = conversation.link
+    connection = conversation.connection
     chosen: dict[str, Sequence[str]] = {}
     for name, matches in found.items():
-        chosen[name] = yield from choose(conversation, matches)
+        chosen[name] = yield from choose_items(conversation, matches)
     yield from conversation.unlock(
         [path for name, paths in chosen.items() for path in paths if path in found[name].locked]
     )
@@ -88,7 +90,7 @@ def _read(conversation: Conversation, service: str, found: dict[str, Matches], s
     items = {path: Ref(service, name) for name, path in single.items()}
     lost: dict[str, StoreError] = {}
     secrets = yield from read_many(conversation, items, since, lost)
-    values: Several[Secret] = Several()
+    values: PartialValues[Secret] = PartialValues()
     for name, path in single.items():
         if path in lost:
             values.unreadable[name] = lost[path]
@@ -102,7 +104,7 @@ def _read(conversation: Conversation, service: str, found: dict[str, Matches], s
                 values.unreadable[name] = error
     for name, path in single.items():
         if len(found[name].all) == 1:
-            link.remember(Ref(service, name), path, since)
+            connection.remember(Ref(service, name), path, since)
     return values
 
 
@@ -113,40 +115,45 @@ def _search_small_service(
 
     A profile's service is asked for all of a project's names, and usually has few of them.
     """
-    link = conversation.link
-    if len(names) < _MANY_NAMES or not link.daemon.orders_signals:
+    connection = conversation.connection
+    if len(names) < _MANY_NAMES or not connection.daemon.orders_signals:
         return None
-    since = link.paths.now
-    matches = Matches(*api.found((yield from conversation.ask(api.search(api.attributes_of_service(service))))))
-    if matches.locked or sum(link.paths.ref(path) is None for path in matches.unlocked) >= len(names):
+    since = connection.paths.position
+    matches = Matches(
+        *api.parse_search_result((yield from conversation.ask(api.search(api.service_attributes(service)))))
+    )
+    if matches.locked or sum(connection.paths.ref(path) is None for path in matches.unlocked) >= len(names):
         return None
     wanted, found = set(names), dict[str, Matches]()
-    for path, ref in (yield from identify(link, matches.unlocked, conversation.deadline)).items():
+    for path, ref in (yield from identify_items(connection, matches.unlocked, conversation.deadline)).items():
         if ref.service == service and ref.name in wanted:
             found.setdefault(ref.name, Matches([], [])).unlocked.append(path)
     missing = [api.attributes(Ref(service, name)) for name in names if name not in found]
-    if missing and (yield from reveal_hidden(conversation, *missing)):
+    if missing and (yield from unlock_candidate_collections(conversation, *missing)):
         return None
-    return found if link.paths.unchanged(since) else None
+    return found if connection.paths.is_unchanged(since) else None
 
 
 def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Matches]]:
     """The items of these entries, all searched for in one round trip; absent names are left out."""
-    yield from reveal_default(conversation)
-    names = [name for name in names if conversation.link.daemon.keeps_name(Ref(service, name))]
+    yield from unlock_default_for_search(conversation)
+    names = [name for name in names if conversation.connection.daemon.keeps_name(Ref(service, name))]
     searches = [api.search(api.attributes(Ref(service, name))) for name in names]
     while True:
         replies = yield from conversation.ask_all(searches)
-        found = {name: Matches(*api.found(checked(reply))) for name, reply in zip(names, replies, strict=True)}
+        found = {
+            name: Matches(*api.parse_search_result(check_reply(reply)))
+            for name, reply in zip(names, replies, strict=True)
+        }
         missing = [api.attributes(Ref(service, name)) for name, matches in found.items() if not matches.all]
-        if not missing or not (yield from reveal_hidden(conversation, *missing)):
+        if not missing or not (yield from unlock_candidate_collections(conversation, *missing)):
             return {name: matches for name, matches in found.items() if matches.all}
 
 
-def _all(conversation: Conversation, service: str) -> Flow[dict[str, Matches]]:
+def _search_all(conversation: Conversation, service: str) -> Flow[dict[str, Matches]]:
     paths = yield from search_service(conversation, service)
     found: dict[str, Matches] = {}
-    for path, ref in (yield from identify(conversation.link, paths, conversation.deadline)).items():
+    for path, ref in (yield from identify_items(conversation.connection, paths, conversation.deadline)).items():
         if ref.service == service:
             found.setdefault(ref.name, Matches([], [])).unlocked.append(path)
     return found
@@ -161,7 +168,9 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
     found = yield from search_names(conversation, service, list(dict.fromkeys(names)))
     yield from conversation.unlock([path for matches in found.values() for path in matches.locked])
     owners = {path: name for name, matches in found.items() for path in matches.all}
-    if conversation.link.daemon.writes_by_prompt:  # each deletion shows a dialog, so they come one after the other
+    if (
+        conversation.connection.daemon.writes_by_prompt
+    ):  # each deletion shows a dialog, so they come one after the other
         for path in owners:
             try:
                 yield from delete_item(conversation, path)
@@ -172,7 +181,7 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
     failure: StoreError | None = None
     for name, reply in zip(owners.values(), replies, strict=True):
         try:
-            prompt = api.one_path(checked(reply))
+            prompt = api.parse_path(check_reply(reply))
             if prompt != api.NO_PATH:
                 yield from conversation.run_prompt(prompt)
         except VanishedError:

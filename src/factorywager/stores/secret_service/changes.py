@@ -13,12 +13,12 @@ from itertools import count
 from ...errors import StoreError
 from ...flow import Deadline
 from ...transports.bus.blocking import BlockingBus
-from ...transports.bus.opening import turns
+from ...transports.bus.opening import batch_first_calls
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.conversation import Subscription
 from ..abilities import Stamp
 from . import messages as api
-from .translate import checked
+from .translate import check_reply
 
 _stamps = count(1)  # shared by all: a later connection must not repeat an earlier one's stamp
 
@@ -53,9 +53,9 @@ class SignalStamps:
         )
         matches = [dbus.add_match(rule) for rule in (api.SIGNALS, api.COLLECTION_SIGNALS, api.OWNER_CHANGED)]
         try:
-            for calls in turns([dbus.hello(), *matches]):
+            for calls in batch_first_calls([dbus.hello(), *matches]):
                 for reply in bus.call(calls, deadline):
-                    checked(reply)
+                    check_reply(reply)
         except BaseException:
             bus.close()
             raise
@@ -74,7 +74,7 @@ def _listen(bus: BlockingBus, signals: Subscription, reference: weakref.ref[Sign
     forever = Deadline(None)
     try:
         while True:
-            bus.hear(signals, forever)
+            bus.wait_for_signal(signals, forever)
             if (stamps := reference()) is not None:
                 stamps.stamp = next(_stamps)
             del stamps

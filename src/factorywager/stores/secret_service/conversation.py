@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import PlatformError, StoreError, UnavailableError
 from ...flow import Deadline, Flow, Pause
-from ...transports.bus.requests import WORLD
+from ...transports.bus.requests import CURRENT_LOOP
 from ...transports.bus.wire.message import MethodCall
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from ..store import Terms
-from .link import SessionLink, SessionLinks
+from .link import KeyringConnection, KeyringConnections
 from .prompts import DaemonPrompts
-from .states import RETRIES, Failure
+from .states import RETRIES, FailureKind
 from .translate import STORE, StaleSessionError, VanishedError
 
 if TYPE_CHECKING:
@@ -22,68 +22,68 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_ANYWHERE: Final = nullcontext()  # tasks of one loop may take turns; each has its own calls
+_NO_GUARD: Final = nullcontext()  # tasks of one loop may take turns; each has its own calls
 
 
 class Conversation:
     """The connection, the prompt handler and the `Terms` of one operation.
 
     Attributes:
-        link: the open session with the daemon.
+        connection: the open session with the daemon.
         deadline: a shortcut for ``terms.deadline``.
     """
 
-    __slots__ = ("deadline", "link", "prompts", "terms")
+    __slots__ = ("connection", "deadline", "prompts", "terms")
 
-    def __init__(self, link: SessionLink, prompts: DaemonPrompts, terms: Terms) -> None:
-        self.link = link
+    def __init__(self, connection: KeyringConnection, prompts: DaemonPrompts, terms: Terms) -> None:
+        self.connection = connection
         self.prompts = prompts
         self.terms = terms
         self.deadline: Deadline = terms.deadline
 
-    def ask(self, call: MethodCall) -> Flow[Received]:
+    def ask(self, call: MethodCall) -> Flow[IncomingMessage]:
         """One call and its result; errors as `checked` raises them."""
-        return self.link.ask(call, self.deadline)
+        return self.connection.ask(call, self.deadline)
 
     def ask_all(
-        self, calls: Sequence[MethodCall], arrived: list[Received | None] | None = None
-    ) -> Flow[list[Received]]:
+        self, calls: Sequence[MethodCall], arrived: list[IncomingMessage | None] | None = None
+    ) -> Flow[list[IncomingMessage]]:
         """Many calls, sent together, and their replies unchecked: one that fails need not fail the others.
 
         Args:
             arrived: see `Call`.
         """
-        return self.link.ask_all(calls, self.deadline, arrived)
+        return self.connection.ask_all(calls, self.deadline, arrived)
 
     def unlock(self, objects: Sequence[str]) -> Flow[None]:
         """Unlock collections or items, if there are any; see `DaemonPrompts.unlock`."""
         if objects:
-            yield from self.prompts.unlock(self.link, objects, self.terms)
+            yield from self.prompts.unlock(self.connection, objects, self.terms)
 
     def save(self, changed: Iterable[str]) -> Flow[None]:
         """Have the changes of these collections or items written to the disk, if the daemon must be told to."""
-        if self.link.daemon.writes_late:
+        if self.connection.daemon.writes_late:
             from .kwallet import save
 
-            yield from save(self.link, changed, self.deadline)
+            yield from save(self.connection, changed, self.deadline)
 
-    def run_prompt(self, prompt: str, *, silent: bool = False) -> Flow[Received]:
+    def run_prompt(self, prompt: str, *, silent: bool = False) -> Flow[IncomingMessage]:
         """Show one prompt and return the signal of its completion; see `DaemonPrompts.run`."""
-        return self.prompts.run(self.link, prompt, self.terms, silent=silent)
+        return self.prompts.run(self.connection, prompt, self.terms, silent=silent)
 
 
-def converse(
-    links: SessionLinks, prompts: DaemonPrompts, terms: Terms, act: Callable[[Conversation], Flow[T]]
+def run_conversation(
+    connections: KeyringConnections, prompts: DaemonPrompts, terms: Terms, act: Callable[[Conversation], Flow[T]]
 ) -> Flow[T]:
     """Run ``act`` on a usable connection, and retry it according to `RETRIES`."""
-    world: AbstractEventLoop | None = yield WORLD
-    with links.inside.once() if world is None else _ANYWHERE:
+    loop: AbstractEventLoop | None = yield CURRENT_LOOP
+    with connections.reentrancy_guard.once() if loop is None else _NO_GUARD:
         renewals = 0
         vanishings = 0
         while True:
-            link = links.find(world) or (yield from links.connect(world, terms.deadline))
+            connection = connections.find(loop) or (yield from connections.connect(loop, terms.deadline))
             try:
-                return (yield from act(Conversation(link, prompts, terms)))
+                return (yield from act(Conversation(connection, prompts, terms)))
             except VanishedError:
                 retry = RETRIES["object vanished"]
                 vanishings += 1
@@ -94,9 +94,9 @@ def converse(
                 if vanishings > retry.at_once:
                     yield Pause(retry.pause)
             except (StaleSessionError, StoreError) as error:
-                retry = RETRIES[_failure(link, error)]
+                retry = RETRIES[_classify_failure(connection, error)]
                 if retry.event is not None:
-                    links.drop(link, retry.event)
+                    connections.drop(connection, retry.event)
                 if retry.again is None or renewals >= retry.again:
                     if isinstance(error, StoreError):
                         raise
@@ -109,15 +109,15 @@ def converse(
                 renewals += 1
 
 
-def distrust(links: SessionLinks, link: SessionLink) -> None:
+def drop_if_torn(connections: KeyringConnections, connection: KeyringConnection) -> None:
     """Drop the connection if a message was cut off. For operations that return their failures instead of raising."""
-    if link.bus.router.torn:
-        links.drop(link, "message torn")
+    if connection.bus.router.has_partial_message:
+        connections.drop(connection, "message torn")
 
 
-def _failure(link: SessionLink, error: StaleSessionError | StoreError) -> Failure:
+def _classify_failure(connection: KeyringConnection, error: StaleSessionError | StoreError) -> FailureKind:
     if isinstance(error, StaleSessionError):
         return "session lost"
-    if isinstance(error, UnavailableError) and link.bus.closed:
+    if isinstance(error, UnavailableError) and connection.bus.closed:
         return "connection ended"
-    return "message torn" if link.bus.router.torn else "other"
+    return "message torn" if connection.bus.router.has_partial_message else "other"

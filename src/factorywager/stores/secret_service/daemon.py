@@ -1,4 +1,4 @@
-"""`Daemon`: the program that answers as the Secret Service, and its differences from the others.
+"""`KeyringDaemon`: the program that answers as the Secret Service, and its differences from the others.
 
 Source: GNOME Keyring 42, KWallet 5.103 and KeePassXC 2.7.4, their code and their behaviour when run.
 """
@@ -25,7 +25,7 @@ _NOT_XML: Final = "[\x00-\x08\x0b-\x1f\ufffe\uffff]"
 _NOT_A_LINE: Final = rb"\A\s|[\n\\]|\r\Z"
 
 
-class Daemon(NamedTuple):
+class KeyringDaemon(NamedTuple):
     """The program on the other side.
 
     Attributes:
@@ -70,7 +70,7 @@ class Daemon(NamedTuple):
     default_hint: str | None = None
 
     @classmethod
-    def of(cls, pid: int) -> Daemon:
+    def from_pid(cls, pid: int) -> KeyringDaemon:
         """The daemon with this process ID; one without special traits if it is unknown."""
         try:
             with open(f"/proc/{pid}/comm") as file:
@@ -80,12 +80,14 @@ class Daemon(NamedTuple):
         kind = next((kind for prefix, kind in _KINDS.items() if name.startswith(prefix)), cls())
         return kind._replace(pid=pid, name=name)
 
-    def described(self, interface: str) -> Daemon:
+    def identify_by_interface(self, interface: str) -> KeyringDaemon:
         """The same process, with the traits of the daemon that describes its interface in this way.
 
         Its process has another name if the daemon is a Flatpak (its proxy's), or wrapped as on NixOS.
         """
-        kind = next((kind for marks, kind in _MARKS.items() if all(mark in interface for mark in marks)), self)
+        kind = next(
+            (kind for marks, kind in _INTERFACE_MARKERS.items() if all(mark in interface for mark in marks)), self
+        )
         return kind._replace(pid=self.pid, name=self.name)
 
     @property
@@ -104,7 +106,7 @@ class Daemon(NamedTuple):
             stripped = self.strips_marks and view[:3] == _BYTE_ORDER_MARK.encode()
             return BYTES if stripped or not is_utf8(view) else TEXT
 
-    def spoils(self, value: Secret) -> bool:
+    def would_corrupt(self, value: Secret) -> bool:
         """Whether it would lose this value in a collection without a password.
 
         What is not UTF-8 is safe: it is written in hexadecimal.
@@ -129,7 +131,7 @@ class Daemon(NamedTuple):
         return True
 
 
-_KWALLET: Final = Daemon(
+_KWALLET: Final = KeyringDaemon(
     product="KWallet",
     unlocks_by_prompt=True,
     empties_values=True,
@@ -139,7 +141,7 @@ _KWALLET: Final = Daemon(
     unlock_hint="KWallet will prompt you on first use; to unlock it at login instead, give the wallet your login "
     "password",
 )
-_KEEPASSXC: Final = Daemon(
+_KEEPASSXC: Final = KeyringDaemon(
     product="KeePassXC",
     search_prompts=True,
     hides_default=True,
@@ -149,7 +151,7 @@ _KEEPASSXC: Final = Daemon(
     unlock_hint="unlock the database in KeePassXC, or wait to be prompted on first use",
     default_hint=EXPOSE_HINT,
 )
-_GNOME_KEYRING: Final = Daemon(
+_GNOME_KEYRING: Final = KeyringDaemon(
     product="GNOME Keyring",
     orders_signals=True,
     searches_locked=True,
@@ -165,7 +167,7 @@ _KINDS: Final = {
 }
 # What only one of them has in the description of its interface.  oo7-daemon serves GNOME Keyring's own interface too,
 # but not through GDBus; the others name types of their C++.
-_MARKS: Final = {
+_INTERFACE_MARKERS: Final = {
     ("<!-- GDBus ", '"org.gnome.keyring.InternalUnsupportedGuiltRiddenInterface"'): _GNOME_KEYRING,
     ('"StrStrMap"',): _KWALLET,
     ('"StringStringMap"',): _KEEPASSXC,

@@ -27,8 +27,17 @@ from ...flow import Flow
 from ...model import Foreign, Ref, Secret
 from . import messages as api
 from .conversation import Conversation
-from .items import Matches, decrypt, delete_item, describe, locked_collections, moment, reveal_default, reveal_hidden
-from .translate import STORE, VanishedError, checked
+from .items import (
+    Matches,
+    convert_timestamp,
+    decrypt,
+    delete_item,
+    describe_items,
+    find_locked_collections,
+    unlock_candidate_collections,
+    unlock_default_for_search,
+)
+from .translate import STORE, VanishedError, check_reply
 
 _GENERIC_SCHEMA: Final = "org.freedesktop.Secret.Generic"
 _SCHEMA_ATTRIBUTE: Final = "xdg:schema"
@@ -59,37 +68,41 @@ def recognise(attributes: Mapping[str, str], label: str) -> tuple[str, str, str]
 
 def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[Foreign]]:
     """Every recognised item, of a service or of all; unlocks them first, because a locked item only has hashes."""
-    paths = yield from (_everything(conversation) if service is None else _of_service(conversation, service))
+    paths = yield from (
+        _list_all_items(conversation) if service is None else _list_service_items(conversation, service)
+    )
     found = []
-    for item in (yield from describe(conversation.link, paths, conversation.deadline)):
+    for item in (yield from describe_items(conversation.connection, paths, conversation.deadline)):
         known = recognise(item.attributes, item.label)
         if known is not None and service in (None, known[1]):
-            found.append(Foreign(*known, STORE, item.path, moment(item.created), moment(item.modified)))
+            found.append(
+                Foreign(*known, STORE, item.path, convert_timestamp(item.created), convert_timestamp(item.modified))
+            )
     return sorted(found, key=lambda entry: (entry.service, entry.name, entry.writer, entry.handle))
 
 
-def _everything(conversation: Conversation) -> Flow[list[str]]:
-    collections = yield from conversation.link.collections(conversation.deadline)
-    yield from conversation.unlock((yield from locked_collections(conversation, collections)))
+def _list_all_items(conversation: Conversation) -> Flow[list[str]]:
+    collections = yield from conversation.connection.collections(conversation.deadline)
+    yield from conversation.unlock((yield from find_locked_collections(conversation, collections)))
     replies = yield from conversation.ask_all([api.collection_items(path) for path in collections])
-    return [path for reply in replies for path in api.property_value(checked(reply), "ao")]
+    return [path for reply in replies for path in api.parse_property(check_reply(reply), "ao")]
 
 
-def _of_service(conversation: Conversation, service: str) -> Flow[list[str]]:
+def _list_service_items(conversation: Conversation, service: str) -> Flow[list[str]]:
     """The items of a service: every writer has it in one of two attributes."""
-    yield from reveal_default(conversation)
-    yield from reveal_hidden(conversation)
+    yield from unlock_default_for_search(conversation)
+    yield from unlock_candidate_collections(conversation)
     replies = yield from conversation.ask_all([api.search({attribute: service}) for attribute in _SERVICES])
-    matches = [Matches(*api.found(checked(reply))) for reply in replies]
+    matches = [Matches(*api.parse_search_result(check_reply(reply))) for reply in replies]
     yield from conversation.unlock([path for each in matches for path in each.locked])
     return list(dict.fromkeys(path for each in matches for path in each.all))
 
 
 def read_foreign(conversation: Conversation, entry: Foreign) -> Flow[Secret | None]:
     """The value's bytes, unchanged: all of these writers use UTF-8.  ``None`` if the entry is gone."""
-    if not (yield from _unchanged(conversation, entry)):
+    if not (yield from _is_unchanged(conversation, entry)):
         return None
-    call = api.get_secret(entry.handle, conversation.link.session)
+    call = api.get_secret(entry.handle, conversation.connection.session)
     try:
         try:
             reply = yield from conversation.ask(call)
@@ -98,12 +111,12 @@ def read_foreign(conversation: Conversation, entry: Foreign) -> Flow[Secret | No
             reply = yield from conversation.ask(call)
     except VanishedError:
         return None
-    return decrypt(conversation.link, api.secret(reply))
+    return decrypt(conversation.connection, api.parse_secret(reply))
 
 
 def delete_foreign(conversation: Conversation, entry: Foreign) -> Flow[bool]:
     """Remove the item; returns false if the entry is gone."""
-    if not (yield from _unchanged(conversation, entry)):
+    if not (yield from _is_unchanged(conversation, entry)):
         return False
     try:
         yield from delete_item(conversation, entry.handle)
@@ -113,7 +126,7 @@ def delete_foreign(conversation: Conversation, entry: Foreign) -> Flow[bool]:
     return True
 
 
-def _unchanged(conversation: Conversation, entry: Foreign) -> Flow[bool]:
+def _is_unchanged(conversation: Conversation, entry: Foreign) -> Flow[bool]:
     """Whether the item is what was listed: its path may be another program's item by now."""
-    items = yield from describe(conversation.link, [entry.handle], conversation.deadline)
+    items = yield from describe_items(conversation.connection, [entry.handle], conversation.deadline)
     return any(recognise(item.attributes, item.label) == entry[:3] for item in items)

@@ -25,8 +25,8 @@ from ...flow import Deadline, Flow
 from ...model.home import data_home
 from ...model.named_tuple import NamedTuple
 from ...transports.bus.blocking import BlockingBus
-from ...transports.bus.opening import turns
-from ...transports.bus.requests import Call, Connect
+from ...transports.bus.opening import batch_first_calls
+from ...transports.bus.requests import BusCall, ConnectBus
 from ...transports.bus.wire import conversation as dbus
 from . import messages as api
 
@@ -34,13 +34,13 @@ if sys.platform != "linux":
     raise ImportError("the daemon runs only on Linux")
 
 if TYPE_CHECKING:
-    from .link import SessionLink
+    from .link import KeyringConnection
 
-_FEWEST: Final = 4  # entries; for fewer, a search is as fast as checking the listener
-_LARGEST: Final = 1 << 17  # bytes of a message, about 2,000 entries; Linux's default buffer has 208 KiB
+_MIN_ENTRIES: Final = 4  # entries; for fewer, a search is as fast as checking the listener
+_MAX_MESSAGE_SIZE: Final = 1 << 17  # bytes of a message, about 2,000 entries; Linux's default buffer has 208 KiB
 
 
-class _Found(NamedTuple):
+class _SharedPaths(NamedTuple):
     """The item paths that stay valid for as long as a listener receives no signal.
 
     Attributes:
@@ -60,77 +60,85 @@ class PathHandover:
 
     def __init__(self) -> None:
         self._sending, self._receiving = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
-        self._link: SessionLink | None = None
-        self._held: tuple[BlockingBus, _Found] | None = None
+        self._connection: KeyringConnection | None = None
+        self._held: tuple[BlockingBus, _SharedPaths] | None = None
 
-    def recall_paths(self, link: SessionLink, service: str, count: int, deadline: Deadline) -> Flow[None]:
+    def recall_paths(self, connection: KeyringConnection, service: str, count: int, deadline: Deadline) -> Flow[None]:
         """Tell a link where a service's entries are, as far as earlier processes found them and nothing has changed.
 
         Args:
             count: how many entries the caller would search for.
         """
-        if count < _FEWEST or not link.daemon.orders_signals:
+        if count < _MIN_ENTRIES or not connection.daemon.orders_signals:
             return
-        if self._link is None:
-            self._link = link
+        if self._connection is None:
+            self._connection = connection
             with suppress(StoreError, OSError):  # the caller searches, and reports what is wrong with the keyring
-                self._held = yield from self._obtain_listener(link, deadline)
-        if self._held is not None and self._link is link:
+                self._held = yield from self._obtain_listener(connection, deadline)
+        if self._held is not None and self._connection is connection:
             services = self._held[1].services
             services[service] = services.pop(service, {})
-            link.paths.adopt(service, services[service])
+            connection.paths.adopt(service, services[service])
 
     def hand_over(self) -> None:
         """Leave the listener and all known paths for the next process."""
         held, self._held = self._held, None
-        if held is None or self._link is None or not self._link.paths.unchanged(since=0):
+        if held is None or self._connection is None or not self._connection.paths.is_unchanged(since=0):
             return
         listener, (keyring, default, services) = held
-        for path, ref in self._link.paths.list_known():
+        for path, ref in self._connection.paths.list_known():
             if api.collection_of(path) == default:
                 services.setdefault(ref.service, {})[ref.name] = path
-        while len(message := marshal.dumps((keyring, default, services))) > _LARGEST and services:
+        while len(message := marshal.dumps((keyring, default, services))) > _MAX_MESSAGE_SIZE and services:
             del services[next(iter(services))]
         with suppress(OSError):
             self._take_listener()  # of a process that ran at the same time: one is enough
             socket.send_fds(self._sending, [message], [listener.fileno()])
 
-    def _obtain_listener(self, link: SessionLink, deadline: Deadline) -> Flow[tuple[BlockingBus, _Found] | None]:
+    def _obtain_listener(
+        self, connection: KeyringConnection, deadline: Deadline
+    ) -> Flow[tuple[BlockingBus, _SharedPaths] | None]:
         """Return the previous listener if it has heard nothing, or else a new one."""
         files = _describe_files()
-        if not files or link.owner is None:
+        if not files or connection.owner is None:
             return None  # the keyring keeps its files elsewhere
-        keyring = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), link.owner, link.daemon.pid, files)
+        keyring = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), connection.owner, connection.daemon.pid, files)
         taken = self._take_listener()
-        if taken is not None and taken[1].keyring == keyring and (yield from _is_quiet(taken[0], link.owner, deadline)):
+        if (
+            taken is not None
+            and taken[1].keyring == keyring
+            and (yield from _is_quiet(taken[0], connection.owner, deadline))
+        ):
             return taken
-        listener: BlockingBus = yield Connect(deadline)
-        for calls in turns([dbus.hello(), dbus.add_match(api.OWNER_CHANGED), dbus.add_match(api.ALL_SIGNALS)]):
-            if any(map(dbus.error_name, (yield Call(listener, calls, deadline)))):
+        listener: BlockingBus = yield ConnectBus(deadline)
+        for calls in batch_first_calls(
+            [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), dbus.add_match(api.ALL_SIGNALS)]
+        ):
+            if any(map(dbus.error_name, (yield BusCall(listener, calls, deadline)))):
                 return None
-        default = yield from link.default_collection(deadline)
-        return None if listener.router.torn else (listener, _Found(keyring, default, {}))
+        default = yield from connection.default_collection(deadline)
+        return None if listener.router.has_partial_message else (listener, _SharedPaths(keyring, default, {}))
 
-    def _take_listener(self) -> tuple[BlockingBus, _Found] | None:
+    def _take_listener(self) -> tuple[BlockingBus, _SharedPaths] | None:
         try:
-            message, descriptors, _, _ = socket.recv_fds(self._receiving, _LARGEST, 1)
+            message, descriptors, _, _ = socket.recv_fds(self._receiving, _MAX_MESSAGE_SIZE, 1)
         except BlockingIOError:
             return None
         if not descriptors:  # this process has too many open files
             return None
         connection = socket.socket(fileno=descriptors[0])
         connection.setblocking(False)
-        return BlockingBus(connection), _Found(*marshal.loads(message))  # noqa: S302 - written by `hand_over`
+        return BlockingBus(connection), _SharedPaths(*marshal.loads(message))  # noqa: S302 - written by `hand_over`
 
 
 def _is_quiet(listener: BlockingBus, owner: str, deadline: Deadline) -> Flow[bool]:
     """Whether the keyring has sent no signal so far."""
-    listener.router.hear(owner)
+    listener.router.trust_sender(owner)
     try:
-        (reply,) = yield Call(listener, [api.greet_owner(owner)], deadline)
+        (reply,) = yield BusCall(listener, [api.greet_owner(owner)], deadline)
     except StoreError:
         return False
-    return dbus.error_name(reply) is None and listener.router.position == 1 and not listener.router.torn
+    return dbus.error_name(reply) is None and listener.router.position == 1 and not listener.router.has_partial_message
 
 
 def _describe_files() -> list[tuple[str, int, int, int]]:

@@ -9,14 +9,14 @@ from ...errors import AmbiguousError, CorruptError, LockedError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from . import messages as api
 from .conversation import Conversation
-from .link import SessionLink
+from .link import KeyringConnection
 from .prompts import UNLOCK_HINT
-from .reads import MOST_IN_A_CALL, ReadItem
-from .states import MOST_KNOWN_READS
-from .translate import STORE, StaleSessionError, VanishedError, checked
+from .reads import MAX_SECRETS_PER_CALL, ReadItem
+from .states import MAX_KNOWN_READS
+from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -37,37 +37,37 @@ class Matches(NamedTuple):
 
 def search(conversation: Conversation, attributes: Mapping[str, str]) -> Flow[Matches]:
     """The matches in every collection.  An empty result means that every collection could be searched."""
-    yield from reveal_default(conversation)
-    matches = Matches(*api.found((yield from conversation.ask(api.search(attributes)))))
-    if not matches.all and (yield from reveal_hidden(conversation, attributes)):
-        matches = Matches(*api.found((yield from conversation.ask(api.search(attributes)))))
+    yield from unlock_default_for_search(conversation)
+    matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(attributes)))))
+    if not matches.all and (yield from unlock_candidate_collections(conversation, attributes)):
+        matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(attributes)))))
     return matches
 
 
 def search_service(conversation: Conversation, service: str | None) -> Flow[list[str]]:
     """All items of a service, or all of Bun's; unlocks them first, because a locked item only has hashes."""
-    wanted = api.attributes_of_service(service)
-    yield from reveal_hidden(conversation, wanted)
+    wanted = api.service_attributes(service)
+    yield from unlock_candidate_collections(conversation, wanted)
     matches = yield from search(conversation, wanted)
     yield from conversation.unlock(matches.locked)
     return matches.all
 
 
-def reveal_default(conversation: Conversation) -> Flow[None]:
+def unlock_default_for_search(conversation: Conversation) -> Flow[None]:
     """Unlock the default collection before a search, if a search of locked collections would show a dialog
     (`Daemon.search_prompts`).
 
     Raises:
         AccessError: it stays locked.
     """
-    link = conversation.link
-    if link.daemon.search_prompts:
-        default = yield from link.default_collection(conversation.deadline)
+    connection = conversation.connection
+    if connection.daemon.search_prompts:
+        default = yield from connection.default_collection(conversation.deadline)
         if default is not None and _is_locked((yield from conversation.ask(api.collection_locked(default)))):
             yield from conversation.unlock([default])
 
 
-def reveal_hidden(conversation: Conversation, *wanted: Mapping[str, str]) -> Flow[bool]:
+def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[str, str]) -> Flow[bool]:
     """Unlock the collections that may hold what a search did not find; returns whether there were any.
 
     A locked default collection always counts, because new entries are stored there.  The others count unless the
@@ -77,16 +77,16 @@ def reveal_hidden(conversation: Conversation, *wanted: Mapping[str, str]) -> Flo
     Raises:
         AccessError: there are some, and they stay locked.
     """
-    link, deadline = conversation.link, conversation.deadline
-    locked = yield from locked_collections(conversation, (yield from link.collections(deadline)))
+    connection, deadline = conversation.connection, conversation.deadline
+    locked = yield from find_locked_collections(conversation, (yield from connection.collections(deadline)))
     if not locked:
         return False
-    default = yield from link.default_collection(deadline)
-    if link.daemon.searches_locked:
+    default = yield from connection.default_collection(deadline)
+    if connection.daemon.searches_locked:
         suspected = {default}
         if locked != [default]:
-            for reply in (yield from conversation.ask_all([api.search(names) for names in _names(wanted)])):
-                suspected.update(map(api.collection_of, api.found(checked(reply))[1]))
+            for reply in (yield from conversation.ask_all([api.search(names) for names in _strip_schema(wanted)])):
+                suspected.update(map(api.collection_of, api.parse_search_result(check_reply(reply))[1]))
         locked = [path for path in locked if path in suspected]
     if locked:
         yield from conversation.unlock(locked)
@@ -94,13 +94,13 @@ def reveal_hidden(conversation: Conversation, *wanted: Mapping[str, str]) -> Flo
     return bool(locked)
 
 
-def _names(wanted: Iterable[Mapping[str, str]]) -> list[dict[str, str]]:
+def _strip_schema(wanted: Iterable[Mapping[str, str]]) -> list[dict[str, str]]:
     """The attributes without the schema; those that have no others are left out."""
     named = [{name: each[name] for name in ("service", "account") if name in each} for each in wanted]
     return [each for each in named if each]
 
 
-def locked_collections(conversation: Conversation, collections: Sequence[str]) -> Flow[list[str]]:
+def find_locked_collections(conversation: Conversation, collections: Sequence[str]) -> Flow[list[str]]:
     """The locked ones of some collections, in one round trip."""
     replies = yield from conversation.ask_all([api.collection_locked(path) for path in collections])
     return [path for path, reply in zip(collections, replies, strict=True) if _is_locked(reply)]
@@ -108,51 +108,51 @@ def locked_collections(conversation: Conversation, collections: Sequence[str]) -
 
 def _expect_unlocked(conversation: Conversation, collections: Sequence[str]) -> Flow[None]:
     """Raise `LockedError` if the daemon claims to have unlocked what is locked: it would seem empty, or hold hashes."""
-    if (yield from locked_collections(conversation, collections)):
+    if (yield from find_locked_collections(conversation, collections)):
         raise LockedError("the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE)
 
 
-def choose(conversation: Conversation, matches: Matches) -> Flow[list[str]]:
+def choose_items(conversation: Conversation, matches: Matches) -> Flow[list[str]]:
     """Choose the items to read, of those that are one entry: the ones that ``set`` would write.
 
     These are the default collection's, even if they are locked and others are not: another item's value may have been
     replaced long ago.  If there are none, the unlocked ones come first, as in libsecret.
     """
     if len(matches.all) > 1:
-        default = yield from conversation.link.default_collection(conversation.deadline)
+        default = yield from conversation.connection.default_collection(conversation.deadline)
         own = [path for path in matches.all if api.collection_of(path) == default]
         if own:
             return own
     return matches.unlocked or matches.locked
 
 
-def read_known(link: SessionLink, ref: Ref, deadline: Deadline) -> Flow[Secret | None]:
+def read_known(connection: KeyringConnection, ref: Ref, deadline: Deadline) -> Flow[Secret | None]:
     """The value of an entry whose item is known, in one round trip; ``None`` if it has to be searched for.
 
     The reply counts only if the item is still known to be the entry when it arrives (see `KnownPaths`).
     """
-    paths = link.paths
-    for _ in range(MOST_KNOWN_READS):
-        since = paths.now
+    paths = connection.paths
+    for _ in range(MAX_KNOWN_READS):
+        since = paths.position
         path = paths.find(ref)
         if path is None:
             return None
         unidentified = list(paths.unidentified)
         if unidentified:
-            calls = [*map(api.item_attributes, unidentified), api.get_secret(path, link.session)]
-            *identities, reply = yield from link.ask_all(calls, deadline)
-            paths.identify(unidentified, _refs(identities), since)
+            calls = [*map(api.item_attributes, unidentified), api.get_secret(path, connection.session)]
+            *identities, reply = yield from connection.ask_all(calls, deadline)
+            paths.identify(unidentified, _parse_refs(identities), since)
             try:
-                encrypted = api.secret(checked(reply))
+                encrypted = api.parse_secret(check_reply(reply))
             except (LockedError, VanishedError):
                 encrypted = None
         else:
-            encrypted = yield ReadItem(link.reads, path, deadline)
+            encrypted = yield ReadItem(connection.reads, path, deadline)
         if encrypted is None:
             paths.forget(ref)
-        elif paths.find(ref) == path and not paths.changed(path, since) and not paths.unidentified:
-            secret = decrypt(link, encrypted)
-            return None if secret.empty and link.daemon.empties_values else secret  # `read_many` reports why
+        elif paths.find(ref) == path and not paths.has_changed(path, since) and not paths.unidentified:
+            secret = decrypt(connection, encrypted)
+            return None if secret.empty and connection.daemon.empties_values else secret  # `read_many` reports why
     return None
 
 
@@ -192,26 +192,28 @@ def read_many(
     Args:
         unreadable: the errors of items whose values are lost are added here, by path.
     """
-    link = conversation.link
-    encrypted = yield from fetch(link, list(items), conversation.deadline)
-    doubtful = [path for path in items if path not in encrypted or link.paths.changed(path, since)]
-    if doubtful:
-        calls = [call for path in doubtful for call in (api.get_secret(path, link.session), api.item_attributes(path))]
+    connection = conversation.connection
+    encrypted = yield from fetch_ciphertexts(connection, list(items), conversation.deadline)
+    uncertain = [path for path in items if path not in encrypted or connection.paths.has_changed(path, since)]
+    if uncertain:
+        calls = [
+            call for path in uncertain for call in (api.get_secret(path, connection.session), api.item_attributes(path))
+        ]
         replies = yield from conversation.ask_all(calls)
-        for path, reply, ref in zip(doubtful, replies[::2], _refs(replies[1::2]), strict=True):
-            encrypted[path] = api.secret(checked(reply))
+        for path, reply, ref in zip(uncertain, replies[::2], _parse_refs(replies[1::2]), strict=True):
+            encrypted[path] = api.parse_secret(check_reply(reply))
             if ref != items[path]:
                 raise VanishedError(path)
-    found = decrypt_all(link, [encrypted[path] for path in items])
+    found = decrypt_all(connection, [encrypted[path] for path in items])
     secrets = dict(zip(items, found, strict=True))
-    if link.daemon.empties_values:
+    if connection.daemon.empties_values:
         for path in [path for path, secret in secrets.items() if secret.empty]:
-            unreadable[path] = yield from _explain(conversation, path)
+            unreadable[path] = yield from _explain_empty_value(conversation, path)
             del secrets[path]
     return secrets
 
 
-def _explain(conversation: Conversation, path: str) -> Flow[CorruptError]:
+def _explain_empty_value(conversation: Conversation, path: str) -> Flow[CorruptError]:
     """The reason why a daemon returns an empty value, since no entry has one (semantics §1.2).
 
     KWallet returns one for each item of a wallet that was closed between our search and our read; and, for ever, for an
@@ -228,64 +230,68 @@ def _explain(conversation: Conversation, path: str) -> Flow[CorruptError]:
             store=STORE,
         )
     return CorruptError(
-        f"the value was lost: {conversation.link.daemon.product} exited before saving it to disk",
+        f"the value was lost: {conversation.connection.daemon.product} exited before saving it to disk",
         hint="store the value again with `fw set`, or remove the secret with `fw delete`",
         store=STORE,
     )
 
 
-def fetch(link: SessionLink, paths: Sequence[str], deadline: Deadline) -> Flow[dict[str, api.Sealed]]:
+def fetch_ciphertexts(
+    connection: KeyringConnection, paths: Sequence[str], deadline: Deadline
+) -> Flow[dict[str, api.EncryptedValue]]:
     """The ciphertexts that the daemon returns for many items, by path, in one round trip.
 
     A call that fails as a whole, because one item is gone (KWallet) or locked (KeePassXC), adds none.
     """
     calls = [
-        api.get_secrets(paths[start : start + MOST_IN_A_CALL], link.session)
-        for start in range(0, len(paths), MOST_IN_A_CALL)
+        api.get_secrets(paths[start : start + MAX_SECRETS_PER_CALL], connection.session)
+        for start in range(0, len(paths), MAX_SECRETS_PER_CALL)
     ]
-    encrypted: dict[str, api.Sealed] = {}
-    for reply in (yield from link.ask_all(calls, deadline)):
+    encrypted: dict[str, api.EncryptedValue] = {}
+    for reply in (yield from connection.ask_all(calls, deadline)):
         try:
-            encrypted |= api.secrets(checked(reply))
+            encrypted |= api.parse_secrets(check_reply(reply))
         except (LockedError, VanishedError, PlatformError):
             continue
     return encrypted
 
 
-def describe(link: SessionLink, paths: Sequence[str], deadline: Deadline) -> Flow[list[api.Item]]:
+def describe_items(
+    connection: KeyringConnection, paths: Sequence[str], deadline: Deadline
+) -> Flow[list[api.KeyringItem]]:
     """The items' properties; items that are gone by now are left out."""
-    replies = yield from link.ask_all([api.item_properties(path) for path in paths], deadline)
+    replies = yield from connection.ask_all([api.item_properties(path) for path in paths], deadline)
     items = []
     for path, reply in zip(paths, replies, strict=True):
         try:
-            items.append(api.item(path, checked(reply)))
+            items.append(api.parse_item(path, check_reply(reply)))
         except VanishedError:
             continue
     return items
 
 
-def identify(link: SessionLink, paths: Sequence[str], deadline: Deadline) -> Flow[dict[str, Ref]]:
+def identify_items(connection: KeyringConnection, paths: Sequence[str], deadline: Deadline) -> Flow[dict[str, Ref]]:
     """The entries that items are, by path; items that are not Bun's, or gone by now, are left out."""
-    refs = {path: link.paths.ref(path) for path in paths}
+    refs = {path: connection.paths.ref(path) for path in paths}
     unknown = [path for path, ref in refs.items() if ref is None]
-    replies = yield from link.ask_all([api.item_attributes(path) for path in unknown], deadline)
-    refs |= zip(unknown, _refs(replies), strict=True)
+    replies = yield from connection.ask_all([api.item_attributes(path) for path in unknown], deadline)
+    refs |= zip(unknown, _parse_refs(replies), strict=True)
     return {path: ref for path, ref in refs.items() if ref is not None}
 
 
-def identify_new(link: SessionLink, deadline: Deadline) -> Flow[None]:
+def identify_new(connection: KeyringConnection, deadline: Deadline) -> Flow[None]:
     """Ask the items that appeared, or changed, which entries they are."""
-    since = link.paths.now
-    unidentified = list(link.paths.unidentified)
-    replies = yield from link.ask_all([api.item_attributes(path) for path in unidentified], deadline)
-    link.paths.identify(unidentified, _refs(replies), since)
+    since = connection.paths.position
+    unidentified = list(connection.paths.unidentified)
+    replies = yield from connection.ask_all([api.item_attributes(path) for path in unidentified], deadline)
+    connection.paths.identify(unidentified, _parse_refs(replies), since)
 
 
-def _refs(replies: Sequence[Received]) -> list[Ref | None]:
+def _parse_refs(replies: Sequence[IncomingMessage]) -> list[Ref | None]:
     refs: list[Ref | None] = []
     for reply in replies:
         try:
-            refs.append(api.ref_of(api.property_value(checked(reply), "a{ss}")))
+            refs.append(api.decode_ref(api.parse_property(check_reply(reply), "a{ss}")))
         except VanishedError:
             refs.append(None)
     return refs
@@ -293,7 +299,7 @@ def _refs(replies: Sequence[Received]) -> list[Ref | None]:
 
 def delete_item(conversation: Conversation, path: str) -> Flow[None]:
     """Remove one item, by a prompt if the daemon requires one (KeePassXC does for every item)."""
-    prompt = api.one_path((yield from conversation.ask(api.delete_item(path))))
+    prompt = api.parse_path((yield from conversation.ask(api.delete_item(path))))
     if prompt != api.NO_PATH:
         try:
             yield from conversation.run_prompt(prompt)
@@ -301,33 +307,33 @@ def delete_item(conversation: Conversation, path: str) -> Flow[None]:
             raise StaleSessionError("the prompt disappeared") from None
 
 
-def decrypt(link: SessionLink, encrypted: api.Sealed) -> Secret:
+def decrypt(connection: KeyringConnection, encrypted: api.EncryptedValue) -> Secret:
     """The value, in locked memory."""
     try:
-        return link.key.decrypt(*encrypted)
+        return connection.key.decrypt(*encrypted)
     except ValueError:
         # KWallet before 6.25 sometimes derives a different key from ours; and the collector may have wiped ours before
         # a `__del__` that still reads.  A new session is the remedy.
         raise StaleSessionError("session key mismatch") from None
 
 
-def decrypt_all(link: SessionLink, encrypted: Collection[api.Sealed]) -> list[Secret]:
+def decrypt_all(connection: KeyringConnection, encrypted: Collection[api.EncryptedValue]) -> list[Secret]:
     """The values of many, in their order.  Raises as `decrypt`."""
     try:
-        return link.key.decrypt_many(encrypted)
+        return connection.key.decrypt_many(encrypted)
     except ValueError:
         raise StaleSessionError("session key mismatch") from None
 
 
-def _is_locked(reply: Received) -> bool:
+def _is_locked(reply: IncomingMessage) -> bool:
     """Whether a collection is locked, from a reply about that property; one that is gone is not."""
     try:
-        return bool(api.property_value(checked(reply), "b"))
+        return bool(api.parse_property(check_reply(reply), "b"))
     except VanishedError:
         return False
 
 
-def moment(seconds: int) -> datetime | None:
+def convert_timestamp(seconds: int) -> datetime | None:
     """An item's time, aware and in UTC; ``None`` if the daemon keeps none.
 
     Args:

@@ -14,24 +14,24 @@ from ...flow import Deadline, Flow
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.message import MethodCall
 from . import messages as api
-from .link import SessionLink
-from .translate import StaleSessionError, VanishedError, checked
+from .link import KeyringConnection
+from .translate import StaleSessionError, VanishedError, check_reply
 
 _PATHS: Final = ("/modules/kwalletd5", "/modules/kwalletd6", "/ksecretd")
 # The name of the program under which the Secret Service itself uses a wallet (``FDO_APPID``), also for our changes.
 _SECRET_SERVICE: Final = ""
 # Seconds.  KWallet writes its file five after the last change (``_syncTime``), and Qt's timers may be 5 % late.
-_WRITTEN_AFTER: Final = 5.5
+_AUTOSAVE_DELAY: Final = 5.5
 
 
-def is_open(link: SessionLink, collection: str, deadline: Deadline) -> Flow[bool]:
+def is_open(connection: KeyringConnection, collection: str, deadline: Deadline) -> Flow[bool]:
     """Whether a collection's wallet is open; false if KWallet does not say."""
-    wallet = yield from _wallet_of(link, collection, deadline)
-    answer = yield from _about(link, wallet, "isOpen", "b", deadline)
+    wallet = yield from _read_wallet_name(connection, collection, deadline)
+    answer = yield from _query_wallet(connection, wallet, "isOpen", "b", deadline)
     return answer is not None and bool(answer[1])
 
 
-def save(link: SessionLink, changed: Iterable[str], deadline: Deadline) -> Flow[None]:
+def save(connection: KeyringConnection, changed: Iterable[str], deadline: Deadline) -> Flow[None]:
     """Have KWallet write the files of these collections, or of these items, now.
 
     By the time when it would, the only other copy of a value may have been removed.
@@ -40,25 +40,25 @@ def save(link: SessionLink, changed: Iterable[str], deadline: Deadline) -> Flow[
         StaleSessionError: the daemon was replaced, and the change may have ended with it.
     """
     for collection in set(map(api.collection_of, changed)):
-        wallet = yield from _wallet_of(link, collection, deadline)
-        answer = yield from _about(link, wallet, "users", "as", deadline)
+        wallet = yield from _read_wallet_name(connection, collection, deadline)
+        answer = yield from _query_wallet(connection, wallet, "users", "as", deadline)
         # To open it for one of its users shows no dialog.  If it has none, it was closed, which writes the file.
         if answer is not None and _SECRET_SERVICE in answer[1]:
-            yield from _sync(link, answer[0], wallet, deadline)
-        if not link.usable:
+            yield from _sync(connection, answer[0], wallet, deadline)
+        if not connection.usable:
             raise StaleSessionError("the keyring service was restarted")
 
 
-def _sync(link: SessionLink, path: str, wallet: str, deadline: Deadline) -> Flow[None]:
+def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadline) -> Flow[None]:
     left = deadline.remaining()
-    patience = deadline if left is not None and left <= _WRITTEN_AFTER else Deadline(_WRITTEN_AFTER)
+    open_deadline = deadline if left is not None and left <= _AUTOSAVE_DELAY else Deadline(_AUTOSAVE_DELAY)
     try:
-        opened = yield from link.ask(_call(path, "open", "sxs", wallet, 0, _SECRET_SERVICE), patience)
+        opened = yield from connection.ask(_call(path, "open", "sxs", wallet, 0, _SECRET_SERVICE), open_deadline)
     except DeadlineError:
-        if patience is deadline or link.bus.router.torn:
+        if open_deadline is deadline or connection.bus.router.has_partial_message:
             raise
         # The call waits behind a dialog for another program.  A daemon that still answers has written the file by now.
-        yield from link.ask(_call(path, "isOpen", "s", wallet), deadline)
+        yield from connection.ask(_call(path, "isOpen", "s", wallet), deadline)
         return
     (handle,) = dbus.body(opened, "i")
     if handle >= 0:
@@ -66,21 +66,23 @@ def _sync(link: SessionLink, path: str, wallet: str, deadline: Deadline) -> Flow
             _call(path, "sync", "is", handle, _SECRET_SERVICE),
             _call(path, "close", "ibs", handle, False, _SECRET_SERVICE),  # ends our use only
         ]
-        for reply in (yield from link.ask_all(calls, deadline)):
-            checked(reply)
+        for reply in (yield from connection.ask_all(calls, deadline)):
+            check_reply(reply)
 
 
-def _wallet_of(link: SessionLink, collection: str, deadline: Deadline) -> Flow[str]:
-    label: str = api.property_value((yield from link.ask(api.collection_label(collection), deadline)), "s")
+def _read_wallet_name(connection: KeyringConnection, collection: str, deadline: Deadline) -> Flow[str]:
+    label: str = api.parse_property((yield from connection.ask(api.collection_label(collection), deadline)), "s")
     return label
 
 
-def _about(link: SessionLink, wallet: str, method: str, types: str, deadline: Deadline) -> Flow[tuple[str, Any] | None]:
+def _query_wallet(
+    connection: KeyringConnection, wallet: str, method: str, types: str, deadline: Deadline
+) -> Flow[tuple[str, Any] | None]:
     """The path at which the interface is, and its answer; ``None`` if it is at none."""
-    replies = yield from link.ask_all([_call(path, method, "s", wallet) for path in _PATHS], deadline)
+    replies = yield from connection.ask_all([_call(path, method, "s", wallet) for path in _PATHS], deadline)
     for path, reply in zip(_PATHS, replies, strict=True):
         try:
-            return path, dbus.body(checked(reply), types)[0]
+            return path, dbus.body(check_reply(reply), types)[0]
         except (VanishedError, AccessDeniedError):  # the latter: a sandbox lets only the Secret Service's calls pass
             continue
     return None

@@ -15,18 +15,18 @@ from ...errors import PlatformError, UnavailableError
 from ...flow import Deadline, Flow, Inside, Lock
 from ...model import Ref
 from ...transports.bus.connection import Bus
-from ...transports.bus.opening import turns
-from ...transports.bus.requests import WORLD, Call, Connect
+from ...transports.bus.opening import batch_first_calls
+from ...transports.bus.requests import CURRENT_LOOP, BusCall, ConnectBus
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.message import MethodCall
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from . import messages as api
-from .daemon import Daemon
+from .daemon import KeyringDaemon
 from .paths import KnownPaths
-from .reads import Reads
-from .session import DoubtfulKeyError, Handshake, load_ciphers
-from .states import MOST_CONNECTS, MOST_HANDSHAKES, Event, Life
-from .translate import NO_DAEMON_HINT, NO_SUCH_OBJECT, STORE, StaleSessionError, VanishedError, checked
+from .reads import ReadBatcher
+from .session import AmbiguousKeyError, Handshake, load_ciphers
+from .states import MAX_CONNECT_ATTEMPTS, MAX_HANDSHAKES, ConnectionEvent, ConnectionLifecycle
+from .translate import NO_DAEMON_HINT, NO_SUCH_OBJECT, STORE, StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
     from .session_key import SessionKey
 
 # Calls sent together; half of what may be unanswered, so that others can send as well.
-_CALLS_AT_ONCE = dbus.MOST_UNANSWERED // 2
+_CALLS_AT_ONCE = dbus.MAX_PENDING_CALLS // 2
 
 
-class SessionLink:
+class KeyringConnection:
     """A connection to one daemon, made by `_connect` and used until it is lost.
 
     Attributes:
@@ -53,14 +53,22 @@ class SessionLink:
 
     handover: ClassVar[PathHandover | None] = None
 
-    def __init__(self, life: Life, bus: Bus, session: str, key: SessionKey, owner: str | None, daemon: Daemon) -> None:
-        self.life = life
+    def __init__(
+        self,
+        lifecycle: ConnectionLifecycle,
+        bus: Bus,
+        session: str,
+        key: SessionKey,
+        owner: str | None,
+        daemon: KeyringDaemon,
+    ) -> None:
+        self.lifecycle = lifecycle
         self.bus = bus
         self.session = session
         self.key = key
         self.owner = owner
         self.paths = KnownPaths(bus.router, owner)
-        self.reads = Reads(bus, session)
+        self.reads = ReadBatcher(bus, session)
         self.daemon = daemon
         self._departures = bus.router.subscribe(api.is_owner_change)
 
@@ -68,32 +76,32 @@ class SessionLink:
     def usable(self) -> bool:
         """Whether the connection is still usable, according to the signals received so far."""
         if self.bus.closed:
-            self.life.on("connection ended")
+            self.lifecycle.transition("connection ended")
         elif self.bus.inherited:
-            self.life.on("forked")
+            self.lifecycle.transition("forked")
         elif self._departures.ready:
-            self.life.on("daemon replaced")
-        return self.life.state == "usable"
+            self.lifecycle.transition("daemon replaced")
+        return self.lifecycle.state == "usable"
 
-    def ask(self, call: MethodCall, deadline: Deadline) -> Flow[Received]:
-        """One call and its result; errors as `checked` raises them."""
-        (reply,) = yield Call(self.bus, [call], deadline)
-        return checked(reply)
+    def ask(self, call: MethodCall, deadline: Deadline) -> Flow[IncomingMessage]:
+        """One call and its result; errors as `check_reply` raises them."""
+        (reply,) = yield BusCall(self.bus, [call], deadline)
+        return check_reply(reply)
 
     def ask_all(
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
-        arrived: list[Received | None] | None = None,
-    ) -> Flow[list[Received]]:
+        arrived: list[IncomingMessage | None] | None = None,
+    ) -> Flow[list[IncomingMessage]]:
         """Many calls, sent together, and their replies unchecked: one that fails need not fail the others.
 
         Args:
-            arrived: see `Call`.
+            arrived: see `BusCall`.
         """
-        replies: list[Received] = []
+        replies: list[IncomingMessage] = []
         for start in range(0, len(calls), _CALLS_AT_ONCE):
-            replies += yield Call(self.bus, calls[start : start + _CALLS_AT_ONCE], deadline, arrived=arrived)
+            replies += yield BusCall(self.bus, calls[start : start + _CALLS_AT_ONCE], deadline, arrived=arrived)
         return replies
 
     def remember(self, ref: Ref, path: str, since: int) -> None:
@@ -112,7 +120,7 @@ class SessionLink:
         It is asked for each time: no signal reports that the user has made another one the default.  KeePassXC's
         default is the database in front, and it has none if that database is hidden from other programs.
         """
-        path = api.one_path((yield from self.ask(api.read_alias("default"), deadline)))
+        path = api.parse_path((yield from self.ask(api.read_alias("default"), deadline)))
         if path != api.NO_PATH:
             return path
         if self.daemon.hides_default:
@@ -121,11 +129,11 @@ class SessionLink:
 
     def collections(self, deadline: Deadline) -> Flow[list[str]]:
         """Paths of all collections."""
-        paths: list[str] = api.property_value((yield from self.ask(api.collections(), deadline)), "ao")
+        paths: list[str] = api.parse_property((yield from self.ask(api.collections(), deadline)), "ao")
         return paths
 
 
-class SessionLinks:
+class KeyringConnections:
     """The connections to one bus. All stores of a process share them, because a bus or daemon accepts only a few
     hundred.
 
@@ -136,86 +144,86 @@ class SessionLinks:
     def __init__(self) -> None:
         self._users: WeakSet[object] = WeakSet()
         self._lock = Lock("the connection to the keyring")
-        self._blocking: SessionLink | None = None
-        self._by_loop: dict[AbstractEventLoop, SessionLink] = {}
-        self.inside = Inside("the keyring")
+        self._blocking: KeyringConnection | None = None
+        self._by_loop: dict[AbstractEventLoop, KeyringConnection] = {}
+        self.reentrancy_guard = Inside("the keyring")
 
     @classmethod
-    def shared(cls, user: object) -> SessionLinks:
+    def shared(cls, user: object) -> KeyringConnections:
         """Return the pool for the current session bus. It lives as long as it has users.
 
         Args:
-            user: an object that calls `leave` in the end, or is forgotten.
+            user: an object that calls `release` in the end, or is forgotten.
         """
         bus = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), os.environ.get("XDG_RUNTIME_DIR"))
-        links = _SHARED[bus]() if bus in _SHARED else None
-        if links is None:
-            links = cls()  # of two threads that do this at once, each has its own
-            _SHARED[bus] = ref(links)
-        links._users.add(user)
-        return links
+        connections = _SHARED[bus]() if bus in _SHARED else None
+        if connections is None:
+            connections = cls()  # of two threads that do this at once, each has its own
+            _SHARED[bus] = ref(connections)
+        connections._users.add(user)
+        return connections
 
-    def leave(self, user: object) -> None:
+    def release(self, user: object) -> None:
         """Close the connections if they have no other user. A user that arrives at this moment reconnects."""
         self._users.discard(user)
         if not self._users:
             self.close()
 
-    def obtain(self, deadline: Deadline) -> Flow[SessionLink]:
+    def obtain(self, deadline: Deadline) -> Flow[KeyringConnection]:
         """Return the connection for this flow's event loop, or the one that threads share. Connect if there is none."""
-        world: AbstractEventLoop | None = yield WORLD
-        return self.find(world) or (yield from self.connect(world, deadline))
+        event_loop: AbstractEventLoop | None = yield CURRENT_LOOP
+        return self.find(event_loop) or (yield from self.connect(event_loop, deadline))
 
-    def find(self, world: AbstractEventLoop | None) -> SessionLink | None:
+    def find(self, event_loop: AbstractEventLoop | None) -> KeyringConnection | None:
         """Return the usable connection of an event loop, or the one that threads share, if there is one."""
-        link = self._blocking if world is None else self._by_loop.get(world)
-        return link if link is not None and link.usable else None
+        connection = self._blocking if event_loop is None else self._by_loop.get(event_loop)
+        return connection if connection is not None and connection.usable else None
 
-    def connect(self, world: AbstractEventLoop | None, deadline: Deadline) -> Flow[SessionLink]:
+    def connect(self, event_loop: AbstractEventLoop | None, deadline: Deadline) -> Flow[KeyringConnection]:
         """Connect, unless another flow has done so in the meantime."""
         yield self._lock.acquire(deadline)
         try:
-            link = self.find(world)
-            if link is None:
-                link = yield from _connected(deadline)
-                self._keep(world, link)
+            connection = self.find(event_loop)
+            if connection is None:
+                connection = yield from _connect_with_retries(deadline)
+                self._keep(event_loop, connection)
         finally:
             self._lock.release()
-        return link
+        return connection
 
-    def drop(self, link: SessionLink, event: Event) -> None:
+    def drop(self, connection: KeyringConnection, event: ConnectionEvent) -> None:
         """Mark a connection as lost. Its socket stays open while other callers are still waiting on it."""
-        link.life.on(event)
-        if self._blocking is link:
+        connection.lifecycle.transition(event)
+        if self._blocking is connection:
             self._blocking = None
-        for loop in [loop for loop, kept in self._by_loop.items() if kept is link]:
+        for loop in [loop for loop, kept in self._by_loop.items() if kept is connection]:
             del self._by_loop[loop]
 
     def close(self) -> None:
-        links = [*self._by_loop.values(), *([self._blocking] if self._blocking is not None else [])]
-        for link in links:
-            self.drop(link, "closed")
-            link.bus.close()
+        connections = [*self._by_loop.values(), *([self._blocking] if self._blocking is not None else [])]
+        for connection in connections:
+            self.drop(connection, "closed")
+            connection.bus.close()
 
-    def _keep(self, world: AbstractEventLoop | None, link: SessionLink) -> None:
-        if world is None:
-            self._blocking = link
+    def _keep(self, event_loop: AbstractEventLoop | None, connection: KeyringConnection) -> None:
+        if event_loop is None:
+            self._blocking = connection
         else:
             # A loop does not report that it was closed; its connection ends when the next loop's begins.
             for loop, old in list(self._by_loop.items()):
                 if loop.is_closed():
                     del self._by_loop[loop]
                     old.bus.close()
-            self._by_loop[world] = link
+            self._by_loop[event_loop] = connection
 
 
-_SHARED: dict[tuple[str | None, str | None], ref[SessionLinks]] = {}
+_SHARED: dict[tuple[str | None, str | None], ref[KeyringConnections]] = {}
 
 
-def _connected(deadline: Deadline) -> Flow[SessionLink]:
+def _connect_with_retries(deadline: Deadline) -> Flow[KeyringConnection]:
     """Connect, and again if the daemon was just being replaced."""
     reason = ""
-    for _ in range(MOST_CONNECTS):
+    for _ in range(MAX_CONNECT_ATTEMPTS):
         try:
             return (yield from _connect(deadline))
         except (StaleSessionError, VanishedError) as error:
@@ -227,71 +235,71 @@ def _connected(deadline: Deadline) -> Flow[SessionLink]:
     raise unavailable
 
 
-def _connect(deadline: Deadline) -> Flow[SessionLink]:
+def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
     """From ABSENT to USABLE: a greeting with the bus handshake, then one round trip for everything else."""
-    life = Life()
+    lifecycle = ConnectionLifecycle()
     try:
-        bus: Bus = yield Connect(deadline)
+        bus: Bus = yield ConnectBus(deadline)
     except BaseException:
-        life.on("failed")
+        lifecycle.transition("failed")
         raise
-    life.on("connected")
+    lifecycle.transition("connected")
     matches = [dbus.add_match(rule) for rule in (api.OWNER_CHANGED, api.SIGNALS)]
     handshake = Handshake()
     try:
         # While the daemon is busy this process computes its half of the key, and then imports the ciphers: 3 to 4 ms.
-        owner_question = bus.router.hear_owner(api.BUS_NAME)
+        owner_question = bus.router.trust_name_owner(api.BUS_NAME)
         first = [dbus.hello(), *matches, owner_question, api.greeting()]
-        replies: list[Received] = []
+        replies: list[IncomingMessage] = []
         try:
-            for calls in turns(first):
-                replies += yield Call(bus, calls, deadline, meanwhile=lambda: handshake.public_key)
+            for calls in batch_first_calls(first):
+                replies += yield BusCall(bus, calls, deadline, meanwhile=lambda: handshake.public_key)
         except UnavailableError:
-            raise bus.refusal() from None
+            raise bus.make_rejection_error() from None
         for call, reply in zip(first, replies, strict=True):
             # the name has no owner until the greeting starts the daemon, which may know no such alias
             if call is not owner_question and dbus.error_name(reply) != NO_SUCH_OBJECT:
-                checked(reply)
-        life.on("greeted")
-        session, key, owner, daemon = yield from _opened(life, bus, handshake, deadline)
-        link = SessionLink(life, bus, session, key, owner, daemon)
-        life.on("session opened")
-        return link
+                check_reply(reply)
+        lifecycle.transition("greeted")
+        session, key, owner, daemon = yield from _open_session(lifecycle, bus, handshake, deadline)
+        connection = KeyringConnection(lifecycle, bus, session, key, owner, daemon)
+        lifecycle.transition("session opened")
+        return connection
     except BaseException as error:
-        life.on("failed")
+        lifecycle.transition("failed")
         bus.close()
         if isinstance(error, ValueError):
             raise PlatformError(str(error), hint="run `fw doctor` to check the keyring", store=STORE) from None
         raise
 
 
-def _opened(
-    life: Life, bus: Bus, handshake: Handshake, deadline: Deadline
-) -> Flow[tuple[str, SessionKey, str | None, Daemon]]:
+def _open_session(
+    lifecycle: ConnectionLifecycle, bus: Bus, handshake: Handshake, deadline: Deadline
+) -> Flow[tuple[str, SessionKey, str | None, KeyringDaemon]]:
     """Session, key, the daemon's bus name, and which daemon it is.
 
     Raises:
         ValueError: the daemon's public key is not one, or four handshakes ended with a doubtful key.
     """
     second = [api.open_session(handshake.public_key), api.owner_process()]
-    opened, process = yield Call(bus, second, deadline, meanwhile=load_ciphers)
+    opened, process = yield BusCall(bus, second, deadline, meanwhile=load_ciphers)
     handshakes = 1
     while True:
-        session, public_key = api.opened(checked(opened))
+        session, public_key = api.parse_open_session(check_reply(opened))
         try:
             key = handshake.agree(public_key)
-        except DoubtfulKeyError:
-            if handshakes == MOST_HANDSHAKES:
+        except AmbiguousKeyError:
+            if handshakes == MAX_HANDSHAKES:
                 raise
         else:
             break
-        life.on("doubtful key")
+        lifecycle.transition("doubtful key")
         handshakes += 1
         handshake = Handshake()
-        (opened,) = yield Call(bus, [api.open_session(handshake.public_key)], deadline)
-    daemon = Daemon.of(0 if dbus.error_name(process) is not None else dbus.body(process, "u")[0])
+        (opened,) = yield BusCall(bus, [api.open_session(handshake.public_key)], deadline)
+    daemon = KeyringDaemon.from_pid(0 if dbus.error_name(process) is not None else dbus.body(process, "u")[0])
     if not daemon.product:
-        (described,) = yield Call(bus, [api.description()], deadline)
+        (described,) = yield BusCall(bus, [api.introspect()], deadline)
         if dbus.error_name(described) is None:
-            daemon = daemon.described(dbus.body(described, "s")[0])
+            daemon = daemon.identify_by_interface(dbus.body(described, "s")[0])
     return session, key, dbus.sender(opened), daemon

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from ...flow import Flow
 from ...model import Info, Ref
 from .conversation import Conversation
-from .items import describe, identify, moment, search_service
+from .items import convert_timestamp, describe_items, identify_items, search_service
 from .translate import STORE
 
 
@@ -22,17 +22,17 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
     The API only searches for whole names, so every item of the service is asked for its name.  Dates are read only if
     several entries match: GNOME Keyring looks an item up again for each of its properties.
     """
-    link = conversation.link
-    since = link.paths.now
+    connection = conversation.connection
+    since = connection.paths.position
     paths = yield from search_service(conversation, service)
-    yield from link.recall_paths(service, len(paths), conversation.deadline)
+    yield from connection.recall_paths(service, len(paths), conversation.deadline)
     entries: dict[Ref, list[str]] = {}
-    for path, ref in (yield from identify(link, paths, conversation.deadline)).items():
+    for path, ref in (yield from identify_items(connection, paths, conversation.deadline)).items():
         if ref.service == service:
             entries.setdefault(ref, []).append(path)
     for ref, items in entries.items():
         if len(items) == 1:
-            link.remember(ref, items[0], since)
+            connection.remember(ref, items[0], since)
     found = {ref: items for ref, items in entries.items() if accepts(ref.name)}
     if len(found) <= 1:
         return [Info(ref.service, ref.name, STORE) for ref in found]
@@ -41,10 +41,10 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
 
 
 def _describe_entries(conversation: Conversation, paths: Sequence[str]) -> Flow[list[Info]]:
-    items = yield from describe(conversation.link, paths, conversation.deadline)
+    items = yield from describe_items(conversation.connection, paths, conversation.deadline)
     infos: dict[Ref, Info] = {}
     for item in sorted(items, key=lambda item: item.modified):
         if item.ref is not None:  # if several items are one entry, the latest describes it
-            created, modified = moment(item.created), moment(item.modified)
+            created, modified = convert_timestamp(item.created), convert_timestamp(item.modified)
             infos[item.ref] = Info(item.ref.service, item.ref.name, STORE, created, modified)
     return [infos[ref] for ref in sorted(infos)]

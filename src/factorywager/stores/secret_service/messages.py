@@ -15,8 +15,8 @@ from ...errors import PlatformError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.message import MethodCall, marshalled, marshalled_bytes, marshalled_paths, marshalled_text
-from ...transports.bus.wire.received import UINT32, Received, not_dbus
+from ...transports.bus.wire.message import MethodCall, marshal_body, marshal_bytes, marshal_paths, marshal_text
+from ...transports.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
 from .session import ALGORITHM
 
 BUS_NAME: Final = "org.freedesktop.secrets"
@@ -55,12 +55,12 @@ class Ciphertext(NamedTuple):
     content_type: str
 
 
-Sealed: TypeAlias = tuple[bytes, bytes]
+EncryptedValue: TypeAlias = tuple[bytes, bytes]
 """What is read of a struct ``(oayays)``: the initialisation vector and the encrypted value.  The session is the one
 that was asked for, and a value is the same with any content type."""
 
 
-class Item(NamedTuple):
+class KeyringItem(NamedTuple):
     """An item's properties; times are Unix seconds, 0 if the daemon keeps none."""
 
     path: str
@@ -72,7 +72,7 @@ class Item(NamedTuple):
     @property
     def ref(self) -> Ref | None:
         """The entry it is, or ``None`` if it is not one of Bun's."""
-        return ref_of(self.attributes)
+        return decode_ref(self.attributes)
 
 
 def attributes(ref: Ref) -> dict[str, str]:
@@ -80,7 +80,7 @@ def attributes(ref: Ref) -> dict[str, str]:
     return {_SCHEMA_ATTRIBUTE: SCHEMA, "service": ref.service, "account": ref.name}
 
 
-def ref_of(attributes: Mapping[str, str]) -> Ref | None:
+def decode_ref(attributes: Mapping[str, str]) -> Ref | None:
     """The entry with these attributes, or ``None`` if they are not one of Bun's."""
     service, name = attributes.get("service"), attributes.get("account")
     if attributes.get(_SCHEMA_ATTRIBUTE) != SCHEMA or not service or not name:
@@ -88,7 +88,7 @@ def ref_of(attributes: Mapping[str, str]) -> Ref | None:
     return Ref(service, name)
 
 
-def attributes_of_service(service: str | None) -> dict[str, str]:
+def service_attributes(service: str | None) -> dict[str, str]:
     """The attributes that find all of Bun's entries, or those of one service."""
     own = {_SCHEMA_ATTRIBUTE: SCHEMA}
     return own if service is None else own | {"service": service}
@@ -121,20 +121,20 @@ def open_session(public_key: bytes) -> MethodCall:
 
 
 def search(wanted: Mapping[str, str]) -> MethodCall:
-    return _search_all().with_body(marshalled("a{ss}", (wanted,)))
+    return _search_template().with_body(marshal_body("a{ss}", (wanted,)))
 
 
 @cache
-def _search_all() -> MethodCall:
+def _search_template() -> MethodCall:
     return _call(ROOT, _SERVICE, "SearchItems", "a{ss}", ({},))
 
 
 def get_secrets(items: Sequence[str], session: str) -> MethodCall:
-    return _get_no_secrets(session).with_body(marshalled_paths(items, session))
+    return _get_secrets_template(session).with_body(marshal_paths(items, session))
 
 
 @lru_cache(maxsize=8)  # a session for each thread world and loop
-def _get_no_secrets(session: str) -> MethodCall:
+def _get_secrets_template(session: str) -> MethodCall:
     return _call(ROOT, _SERVICE, "GetSecrets", "aoo", ([], session))
 
 
@@ -145,8 +145,8 @@ def get_secret(item: str, session: str) -> MethodCall:
 
 def create_item(collection: str, ref: Ref, secret: Ciphertext) -> MethodCall:
     """Creates an entry's item, or replaces the item that has the same attributes."""
-    nothing = _create_nothing(collection, ref)
-    return nothing.with_body(nothing.body[: -len(_NO_SECRET)] + _marshalled(secret) + _TRUE)
+    nothing = _create_item_template(collection, ref)
+    return nothing.with_body(nothing.body[: -len(_NO_SECRET)] + _marshal_secret(secret) + _TRUE)
 
 
 # the end of a body ``…(oayays)b``: the shortest secret there can be, and a truth value
@@ -155,7 +155,7 @@ _NO_SECRET: Final = UINT32.pack(1) + b"/\0\0\0" + bytes(16) + _TRUE
 
 
 @lru_cache(maxsize=64)
-def _create_nothing(collection: str, ref: Ref) -> MethodCall:
+def _create_item_template(collection: str, ref: Ref) -> MethodCall:
     properties = {
         f"{_ITEM}.Label": ("s", str(ref)),
         f"{_ITEM}.Attributes": ("a{ss}", attributes(ref)),
@@ -164,10 +164,10 @@ def _create_nothing(collection: str, ref: Ref) -> MethodCall:
     return _call(collection, _COLLECTION, "CreateItem", "a{sv}(oayays)b", body)
 
 
-def _marshalled(secret: Ciphertext) -> bytes:
+def _marshal_secret(secret: Ciphertext) -> bytes:
     """A struct ``(oayays)``, little-endian, with the zeros that align a truth value behind it."""
     session, iv, value, content_type = secret
-    return marshalled_text(session) + marshalled_bytes(iv) + marshalled_bytes(value) + marshalled_text(content_type)
+    return marshal_text(session) + marshal_bytes(iv) + marshal_bytes(value) + marshal_text(content_type)
 
 
 def set_secret(item: str, secret: Ciphertext) -> MethodCall:
@@ -223,7 +223,7 @@ def owner_process() -> MethodCall:
     return dbus.call_bus("GetConnectionUnixProcessID", BUS_NAME)
 
 
-def description() -> MethodCall:
+def introspect() -> MethodCall:
     """Asks the daemon for its interface, in XML."""
     return _call(ROOT, "org.freedesktop.DBus.Introspectable", "Introspect")
 
@@ -236,7 +236,7 @@ def completed_rule(prompt: str) -> str:
 # --- answers ----------------------------------------------------------------------------------
 
 
-def opened(reply: Received) -> tuple[str, bytes]:
+def parse_open_session(reply: IncomingMessage) -> tuple[str, bytes]:
     """Session path and the daemon's public key."""
     (kind, public_key), session = dbus.body(reply, "vo")
     if kind != "ay":
@@ -244,49 +244,49 @@ def opened(reply: Received) -> tuple[str, bytes]:
     return session, bytes(public_key)
 
 
-def found(reply: Received) -> tuple[list[str], list[str]]:
+def parse_search_result(reply: IncomingMessage) -> tuple[list[str], list[str]]:
     """Paths of the unlocked and of the locked items."""
     unlocked, locked = dbus.body(reply, "aoao")
     return unlocked, locked
 
 
-def secrets(reply: Received) -> dict[str, Sealed]:
+def parse_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
     """Encrypted secrets by item path; the daemon omits items that are locked or gone."""
     dbus.expect(reply, "a{o(oayays)}")
     if reply.little_endian:
         try:
-            return _secrets(reply)
+            return _unpack_secrets(reply)
         except (struct.error, UnicodeDecodeError, IndexError) as error:
-            raise not_dbus(error) from None
-    return {item: _sealed(parts) for item, parts in reply.body[0].items()}
+            raise make_protocol_error(error) from None
+    return {item: _extract_encrypted(parts) for item, parts in reply.body[0].items()}
 
 
-def secret(reply: Received) -> Sealed:
+def parse_secret(reply: IncomingMessage) -> EncryptedValue:
     dbus.expect(reply, "(oayays)")
     if reply.little_endian:
         try:
-            return _secret(reply)
+            return _unpack_secret(reply)
         except struct.error as error:
-            raise not_dbus(error) from None
-    return _sealed(reply.body[0])
+            raise make_protocol_error(error) from None
+    return _extract_encrypted(reply.body[0])
 
 
-def object_and_prompt(reply: Received) -> tuple[str, str]:
+def parse_object_and_prompt(reply: IncomingMessage) -> tuple[str, str]:
     """The created object, and the prompt to run first, if there is one."""
     created, prompt = dbus.body(reply, "oo")
     return created, prompt
 
 
-def unlocked(reply: Received) -> tuple[list[str], str]:
+def parse_unlock_result(reply: IncomingMessage) -> tuple[list[str], str]:
     objects, prompt = dbus.body(reply, "aoo")
     return objects, prompt
 
 
-def one_path(reply: Received) -> str:
+def parse_path(reply: IncomingMessage) -> str:
     return str(dbus.body(reply, "o")[0])
 
 
-def property_value(reply: Received, signature: str) -> Any:
+def parse_property(reply: IncomingMessage, signature: str) -> Any:
     """The value of one property, checked to have this type."""
     ((kind, value),) = dbus.body(reply, "v")
     if kind != signature:
@@ -294,21 +294,23 @@ def property_value(reply: Received, signature: str) -> Any:
     return value
 
 
-def item(path: str, reply: Received) -> Item:
+def parse_item(path: str, reply: IncomingMessage) -> KeyringItem:
     """An item from its properties; times that are missing (KWallet) are 0."""
     (properties,) = dbus.body(reply, "a{sv}")
     kind, own = properties.get("Attributes", ("", {}))
     if kind != "a{ss}":
         raise PlatformError("the keyring service sent an entry without attributes")
     label = properties.get("Label", ("s", ""))[1]
-    return Item(path, own, _time(properties.get("Created")), _time(properties.get("Modified")), str(label))
+    return KeyringItem(
+        path, own, _parse_time(properties.get("Created")), _parse_time(properties.get("Modified")), str(label)
+    )
 
 
-def is_completed(message: Received, prompt: str) -> bool:
+def is_completed(message: IncomingMessage, prompt: str) -> bool:
     return dbus.path(message) == prompt and dbus.member(message) == "Completed"
 
 
-def is_item_signal(message: Received) -> bool:
+def is_item_signal(message: IncomingMessage) -> bool:
     """Whether it reports a change of an item.  KWallet repeats every signal under the collection's aliases."""
     return (
         dbus.member(message) in ("ItemCreated", "ItemChanged", "ItemDeleted")
@@ -317,15 +319,15 @@ def is_item_signal(message: Received) -> bool:
     )
 
 
-def is_collection_signal(message: Received) -> bool:
+def is_collection_signal(message: IncomingMessage) -> bool:
     return dbus.interface(message) == _SERVICE
 
 
-def is_owner_change(message: Received) -> bool:
+def is_owner_change(message: IncomingMessage) -> bool:
     return dbus.is_owner_change(message, BUS_NAME)
 
 
-def dismissed(signal: Received) -> bool:
+def is_dismissed(signal: IncomingMessage) -> bool:
     """Whether the user dismissed the prompt."""
     return bool(dbus.body(signal, "bv")[0])
 
@@ -336,7 +338,7 @@ def collection_of(path: str) -> str:
     return "/".join(path.split("/")[:6])
 
 
-def _secrets(reply: Received) -> dict[str, Sealed]:
+def _unpack_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
     """The body ``a{o(oayays)}``, little-endian; no length may lead behind the array's end.
 
     By hand, because a general reader takes longer over fifty secrets than the daemon does, and written out,
@@ -352,7 +354,7 @@ def _secrets(reply: Received) -> dict[str, Sealed]:
     if end > len(raw):
         raise IndexError("array")
     reply.expect_end(end)
-    found: dict[str, Sealed] = {}
+    found: dict[str, EncryptedValue] = {}
     while (position := (position + 7) & ~7) < end:
         item = position + 4
         item_end = item + size(raw, position)[0]
@@ -371,8 +373,8 @@ def _secrets(reply: Received) -> dict[str, Sealed]:
     return found
 
 
-def _secret(reply: Received) -> Sealed:
-    """The body ``(oayays)``, little-endian; as `_secrets`."""
+def _unpack_secret(reply: IncomingMessage) -> EncryptedValue:
+    """The body ``(oayays)``, little-endian; as `_unpack_secrets`."""
     raw, position = reply.raw, reply.start
     size = UINT32.unpack_from
     position = (position + size(raw, position)[0] + 8) & ~3  # behind the session and its NUL
@@ -386,12 +388,12 @@ def _secret(reply: Received) -> Sealed:
     return raw[iv:iv_end], raw[value:value_end]
 
 
-def _sealed(parts: Sequence[Any]) -> Sealed:
+def _extract_encrypted(parts: Sequence[Any]) -> EncryptedValue:
     _, iv, value, _ = parts
     return bytes(iv), bytes(value)
 
 
-def _time(variant: tuple[str, Any] | None) -> int:
+def _parse_time(variant: tuple[str, Any] | None) -> int:
     return variant[1] if variant is not None and variant[0] in ("t", "x", "u", "i") else 0
 
 

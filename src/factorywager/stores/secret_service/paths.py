@@ -2,7 +2,8 @@
 
 Some daemons send the signals of a change before the reply to any later call (`Daemon.orders_signals`), and the bus
 keeps the order of one sender's messages.  So every message has a position, a reply proves that every change before
-that has been heard, and a path that is still known then is still that entry.  `states.ITEMS` has an item's states.
+that has been heard, and a path that is still known then is still that entry.  `states.ITEM_TRANSITIONS` has an item's
+states.
 """
 
 from __future__ import annotations
@@ -14,13 +15,13 @@ from ...model import Ref
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.conversation import Router
 from . import messages as api
-from .states import Item
+from .states import ItemState
 
 # Beyond this many, changed items are not asked about one by one: everything is searched for again.
-_MOST_UNIDENTIFIED = 16
+_MAX_UNIDENTIFIED = 16
 # Our choices, which bound the memory to a few MiB; a keyring has a few hundred items.
-_MOST_PATHS = 16384
-_MOST_CHANGES = 4096
+_MAX_PATHS = 16384
+_MAX_CHANGES = 4096
 
 
 class KnownPaths:
@@ -41,14 +42,14 @@ class KnownPaths:
         self._router = router
         self._lock = threading.Lock()  # signals arrive on whichever thread reads the connection
         self._signals = router.subscribe(lambda signal: api.is_item_signal(signal) and dbus.sender(signal) == owner)
-        self._signals.on_message = self._hear
+        self._signals.on_message = self._handle_signals
 
     @property
-    def now(self) -> int:
+    def position(self) -> int:
         """The position of the latest message; what is asked from now on is answered behind it."""
         return self._router.position
 
-    def state(self, path: str) -> Item:
+    def state(self, path: str) -> ItemState:
         """The state of an item."""
         if path in self.unidentified:
             return "unidentified"
@@ -72,11 +73,11 @@ class KnownPaths:
         with self._lock:
             return list(self._refs.items())
 
-    def unchanged(self, since: int) -> bool:
+    def is_unchanged(self, since: int) -> bool:
         """Whether no item has changed after this position."""
         return since >= self._latest
 
-    def changed(self, path: str, since: int) -> bool:
+    def has_changed(self, path: str, since: int) -> bool:
         """Whether an item has changed, or may have, after this position: it need not be what it was then."""
         return since < self._oldest or self._changes.get(path, 0) > since
 
@@ -95,7 +96,7 @@ class KnownPaths:
     def remember(self, ref: Ref, path: str, since: int) -> None:
         """Keep that an item is the only one of an entry, as it was at ``since``, unless an item has changed after."""
         with self._lock:
-            if self.unchanged(since) and len(self._paths) < _MOST_PATHS:
+            if self.is_unchanged(since) and len(self._paths) < _MAX_PATHS:
                 self._forget(ref)  # deleting a collection sends no signal of its items
                 self._paths[ref] = path
                 self._refs[path] = ref
@@ -105,7 +106,7 @@ class KnownPaths:
         """Keep a service's paths by name, which were valid when this link connected, unless an item has changed."""
         refs = {path: Ref._make((service, name)) for name, path in paths.items()}
         with self._lock:
-            if self.unchanged(since=0):
+            if self.is_unchanged(since=0):
                 self._refs |= refs
                 self._paths.update(zip(refs.values(), refs, strict=True))
 
@@ -127,9 +128,9 @@ class KnownPaths:
             for path, ref in zip(paths, refs, strict=True):
                 if ref is not None and self._paths.get(ref) not in (None, path):
                     self._forget(ref)  # it has two items now; a search will choose
-            self.unidentified.difference_update([path for path in paths if not self.changed(path, since)])
+            self.unidentified.difference_update([path for path in paths if not self.has_changed(path, since)])
 
-    def _hear(self) -> None:
+    def _handle_signals(self) -> None:
         with self._lock:
             while self._signals.messages:
                 signal = self._signals.take()
@@ -144,10 +145,10 @@ class KnownPaths:
                     self.unidentified.discard(path)
                 else:
                     self.unidentified.add(path)
-            if len(self._changes) > _MOST_CHANGES:
+            if len(self._changes) > _MAX_CHANGES:
                 self._changes.clear()
                 self._oldest = self._latest
-            if len(self.unidentified) > _MOST_UNIDENTIFIED:
+            if len(self.unidentified) > _MAX_UNIDENTIFIED:
                 self.unidentified.clear()
                 self._paths.clear()
                 self._refs.clear()

@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from ...errors import CanceledError, DeadlineError, InteractionNotAllowedError, LockedError, UnavailableError
 from ...flow import Flow, Lock, forks
 from ...flow.request import wait_for_dialog
-from ...transports.bus.requests import Call, Hear
+from ...transports.bus.requests import BusCall, WaitForSignal
 from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from ..store import Terms
 from . import messages as api
-from .link import SessionLink
-from .states import COOL_DOWN, PROMPTS, Answer, Dialog
-from .translate import STORE, StaleSessionError, checked
+from .link import KeyringConnection
+from .states import COOL_DOWN, PROMPT_TRANSITIONS, PromptEvent, PromptState
+from .translate import STORE, StaleSessionError, check_reply
 
 UNLOCK_HINT = (
     "log in to your desktop or unlock the keyring in its app, then try again; without a desktop, use the "
@@ -33,7 +33,7 @@ class DaemonPrompts:
     def __init__(self, cool_down: float = COOL_DOWN) -> None:
         self._cool_down = cool_down
         self._lock = Lock("the keyring prompt")
-        self._dialog: Dialog = "ready"
+        self._dialog: PromptState = "ready"
         self._dismissed_at = 0.0
         forks.reset_in_child(self)
 
@@ -42,7 +42,7 @@ class DaemonPrompts:
         if self._dialog == "shown":
             self._dialog = "ready"
 
-    def unlock(self, link: SessionLink, objects: Sequence[str], terms: Terms) -> Flow[None]:
+    def unlock(self, connection: KeyringConnection, objects: Sequence[str], terms: Terms) -> Flow[None]:
         """Unlock collections or items, with a prompt if the daemon requires one and the caller allows it.
 
         Raises:
@@ -55,24 +55,26 @@ class DaemonPrompts:
         yield from self._wait_for_turn(terms)
         try:
             # Another caller may have unlocked them while this one waited; then no prompt is needed.
-            opened, prompt = api.unlocked((yield from link.ask(api.unlock(objects), terms.deadline)))
+            opened, prompt = api.parse_unlock_result((yield from connection.ask(api.unlock(objects), terms.deadline)))
             if prompt == api.NO_PATH:
                 if not set(objects) <= set(opened):
                     raise LockedError(
                         "the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE
                     )
                 return
-            if not (terms.interactive or (yield from _asks_nobody(link, objects, terms))):
+            if not (terms.interactive or (yield from _unlocks_silently(connection, objects, terms))):
                 raise InteractionNotAllowedError(
                     "the keyring is locked, and unlock prompts are disabled in non-interactive mode",
                     hint=UNLOCK_HINT,
                     store=STORE,
                 )
-            yield from self._show(link, prompt, terms)
+            yield from self._show(connection, prompt, terms)
         finally:
             self._lock.release()
 
-    def run(self, link: SessionLink, prompt: str, terms: Terms, *, silent: bool = False) -> Flow[Received]:
+    def run(
+        self, connection: KeyringConnection, prompt: str, terms: Terms, *, silent: bool = False
+    ) -> Flow[IncomingMessage]:
         """Show one prompt and return the signal of its completion.  Raises as `unlock` does.
 
         Args:
@@ -86,7 +88,7 @@ class DaemonPrompts:
             )
         yield from self._wait_for_turn(terms)
         try:
-            return (yield from self._show(link, prompt, terms))
+            return (yield from self._show(connection, prompt, terms))
         finally:
             self._lock.release()
 
@@ -95,34 +97,35 @@ class DaemonPrompts:
         with wait_for_dialog(*terms) as deadline:
             yield self._lock.acquire(deadline)
 
-    def _show(self, link: SessionLink, prompt: str, terms: Terms) -> Flow[Received]:
+    def _show(self, connection: KeyringConnection, prompt: str, terms: Terms) -> Flow[IncomingMessage]:
         if self._dialog == "cooling":
             if time.monotonic() - self._dismissed_at < self._cool_down:
-                raise _dismissed()
-            self._on("cooled")
-        if not link.usable:
+                raise _make_dismissed_error()
+            self._transition("cooled")
+        if not connection.usable:
             # The daemon was replaced since we connected, and this link ignores the new one's signals.
             raise StaleSessionError("the keyring service was restarted")
-        subscription = link.bus.router.subscribe(
+        subscription = connection.bus.router.subscribe(
             lambda signal: (
-                (api.is_completed(signal, prompt) and dbus.sender(signal) == link.owner) or api.is_owner_change(signal)
+                (api.is_completed(signal, prompt) and dbus.sender(signal) == connection.owner)
+                or api.is_owner_change(signal)
             )
         )
         rule = api.completed_rule(prompt)
-        answer: Answer = "unanswered"
-        self._on("shown")
+        answer: PromptEvent = "unanswered"
+        self._transition("shown")
         deadline = terms.deadline
         try:
             # The rule first, so that a prompt that completes at once is heard.
             calls = [dbus.add_match(rule), api.show_prompt(prompt)]
-            for reply in (yield Call(link.bus, calls, terms.deadline)):
-                checked(reply)
+            for reply in (yield BusCall(connection.bus, calls, terms.deadline)):
+                check_reply(reply)
             with wait_for_dialog(*terms) as deadline:
-                signal: Received = yield Hear(link.bus, subscription, deadline)
+                signal: IncomingMessage = yield WaitForSignal(connection.bus, subscription, deadline)
             if api.is_owner_change(signal):
                 answer = "daemon replaced"
             else:
-                answer = "dismissed" if api.dismissed(signal) else "completed"
+                answer = "dismissed" if api.is_dismissed(signal) else "completed"
         except DeadlineError:
             # The dialog stays on the screen: Prompt.Dismiss on an open prompt aborts GNOME Keyring 42, and it survives
             # a disconnection.  If it is answered later, it still unlocks the keyring.
@@ -131,38 +134,38 @@ class DaemonPrompts:
                 hint="check your desktop for the keyring dialog, answer it and try again",
             ) from None
         finally:
-            self._on(answer)
-            link.bus.router.unsubscribe(subscription)
-            link.bus.post(dbus.remove_match(rule))
+            self._transition(answer)
+            connection.bus.router.unsubscribe(subscription)
+            connection.bus.post(dbus.remove_match(rule))
         if answer == "daemon replaced":
             raise UnavailableError("the keyring service stopped while its prompt was open", store=STORE)
         if answer == "dismissed":
-            raise _dismissed()
+            raise _make_dismissed_error()
         return signal
 
-    def _on(self, answer: Answer) -> None:
-        self._dialog = PROMPTS[self._dialog][answer]
+    def _transition(self, answer: PromptEvent) -> None:
+        self._dialog = PROMPT_TRANSITIONS[self._dialog][answer]
         if answer == "dismissed":
             self._dismissed_at = time.monotonic()
 
 
-def _asks_nobody(link: SessionLink, objects: Sequence[str], terms: Terms) -> Flow[bool]:
+def _unlocks_silently(connection: KeyringConnection, objects: Sequence[str], terms: Terms) -> Flow[bool]:
     """Whether the prompt that unlocks these will complete without a dialog.
 
     KWallet reports a wallet as locked until it is first used through this API, even if the login has opened it; only
     KWallet's own interface shows that.
     """
-    if not link.daemon.unlocks_by_prompt:
+    if not connection.daemon.unlocks_by_prompt:
         return False
     from .kwallet import is_open
 
     for collection in set(map(api.collection_of, objects)):
-        if not (yield from is_open(link, collection, terms.deadline)):
+        if not (yield from is_open(connection, collection, terms.deadline)):
             return False
     return True
 
 
-def _dismissed() -> CanceledError:
+def _make_dismissed_error() -> CanceledError:
     # GNOME Keyring reports a dismissal too if it has no prompter (no display, a crashed dialog).
     return CanceledError(
         "the keyring prompt was canceled, or there is no display to show it on", hint=UNLOCK_HINT, store=STORE

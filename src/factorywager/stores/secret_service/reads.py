@@ -14,9 +14,9 @@ from ...errors import DeadlineError, LockedError, StoreError, again
 from ...flow import Deadline, Request
 from ...transports.bus.connection import NO_ANSWER, Bus
 from ...transports.bus.wire.message import MethodCall
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from . import messages as api
-from .translate import StaleSessionError, VanishedError, checked
+from .translate import StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
     import asyncio
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     from ...transports.bus.asynchronous import AsyncBus
 
 # Secrets in one reply: 128 MiB, the largest message (D-Bus Specification), if each has a mebibyte.
-MOST_IN_A_CALL = 128
+MAX_SECRETS_PER_CALL = 128
 
 # Tasks that continue in one turn of the loop, each decrypting its value: together some milliseconds.  Our choice.
-_MOST_IN_A_TURN = 200
+_MAX_WAKEUPS_PER_ITERATION = 200
 
 
-class Ticket:
+class PendingRead:
     """One item that is being read, for every reader that asked before the call was sent.
 
     Attributes:
@@ -45,34 +45,34 @@ class Ticket:
     def __init__(self, path: str) -> None:
         self.path = path
         self.settled = False
-        self.outcome: api.Sealed | Exception | None = None
+        self.outcome: api.EncryptedValue | Exception | None = None
         self.wakeups: list[Wakeup] = []
 
-    def settle(self, outcome: api.Sealed | Exception | None) -> None:
+    def settle(self, outcome: api.EncryptedValue | Exception | None) -> None:
         self.settled = True
         self.outcome = outcome
 
-    def result(self) -> api.Sealed | None:
+    def result(self) -> api.EncryptedValue | None:
         if isinstance(self.outcome, Exception):
             raise again(self.outcome)
         return self.outcome
 
 
-class Reads:
+class ReadBatcher:
     """Queues one connection's reads, and sends them in batches."""
 
     def __init__(self, bus: Bus, session: str) -> None:
         self._bus = bus
         self._session = session
-        self._waiting: dict[str, Ticket] = {}
+        self._waiting: dict[str, PendingRead] = {}
         self._lock = threading.RLock()  # entered by itself, because entering the condition takes twice as long
-        self._turn = threading.Condition(self._lock)
-        self._others = 0  # threads that wait for the call under way
+        self._condition = threading.Condition(self._lock)
+        self._waiting_threads = 0  # threads that wait for the call under way
         self._calling = False
         self._tasks: set[asyncio.Task[None]] = set()
         self._until = Deadline(0)  # the latest deadline of the tasks that wait
 
-    def read_on_thread(self, path: str, deadline: Deadline) -> api.Sealed | None:
+    def read_on_thread(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
         """A thread that finds no call under way makes one, for all that wait by then."""
         with self._lock:
             ticket = self._join(path)
@@ -85,7 +85,7 @@ class Reads:
             batch, self._waiting = self._waiting, {}
             self._calling = True
         try:
-            self._settle(batch, self._bus.call(self._calls(batch), deadline))
+            self._settle(batch, self._bus.call(self._build_calls(batch), deadline))
         except DeadlineError:
             raise  # only this thread's time is up: the next one calls again
         except StoreError as error:
@@ -94,19 +94,19 @@ class Reads:
         finally:
             with self._lock:
                 self._calling = False
-                if self._others:
-                    self._turn.notify_all()
+                if self._waiting_threads:
+                    self._condition.notify_all()
         return ticket.result()
 
     def _wait(self, deadline: Deadline) -> None:
-        self._others += 1
+        self._waiting_threads += 1
         try:
-            if not self._turn.wait(deadline.remaining()):
+            if not self._condition.wait(deadline.remaining()):
                 raise deadline.error(NO_ANSWER)
         finally:
-            self._others -= 1
+            self._waiting_threads -= 1
 
-    async def read_on_loop(self, path: str, deadline: Deadline) -> api.Sealed | None:
+    async def read_on_loop(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
         """The first reader in a turn of the loop arranges the call for all in the same turn."""
         import asyncio
 
@@ -115,7 +115,7 @@ class Reads:
         loop = asyncio.get_running_loop()
         if not self._waiting:
             self._until = deadline
-            loop.call_soon(self._go, loop)
+            loop.call_soon(self._send_batches, loop)
         self._until = self._until.latest(deadline)
         ticket = self._join(path)
         wakeup = Wakeup(loop)
@@ -123,11 +123,11 @@ class Reads:
         await wakeup.wait(deadline, NO_ANSWER)
         return ticket.result()
 
-    def _go(self, loop: asyncio.AbstractEventLoop) -> None:
+    def _send_batches(self, loop: asyncio.AbstractEventLoop) -> None:
         waiting, self._waiting = list(self._waiting.items()), {}
         # Each call by itself, so that the values of one are decrypted while the daemon works on the next.
-        for start in range(0, len(waiting), MOST_IN_A_CALL):
-            call = _Call(self, loop, dict(waiting[start : start + MOST_IN_A_CALL]), self._until)
+        for start in range(0, len(waiting), MAX_SECRETS_PER_CALL):
+            call = _BatchCall(self, loop, dict(waiting[start : start + MAX_SECRETS_PER_CALL]), self._until)
             if call.bus.accepts(1):
                 call.send()
             else:
@@ -135,25 +135,25 @@ class Reads:
                 self._tasks.add(task)  # the loop itself holds tasks only weakly
                 task.add_done_callback(self._tasks.discard)
 
-    def _join(self, path: str) -> Ticket:
-        return self._waiting.setdefault(path, Ticket(path))
+    def _join(self, path: str) -> PendingRead:
+        return self._waiting.setdefault(path, PendingRead(path))
 
-    def _calls(self, batch: dict[str, Ticket]) -> list[MethodCall]:
+    def _build_calls(self, batch: dict[str, PendingRead]) -> list[MethodCall]:
         paths = list(batch)
         if len(paths) == 1:
             return [api.get_secret(paths[0], self._session)]
         return [
-            api.get_secrets(paths[start : start + MOST_IN_A_CALL], self._session)
-            for start in range(0, len(paths), MOST_IN_A_CALL)
+            api.get_secrets(paths[start : start + MAX_SECRETS_PER_CALL], self._session)
+            for start in range(0, len(paths), MAX_SECRETS_PER_CALL)
         ]
 
-    def _settle(self, batch: dict[str, Ticket], replies: list[Received]) -> None:
-        found: dict[str, api.Sealed] = {}
+    def _settle(self, batch: dict[str, PendingRead], replies: list[IncomingMessage]) -> None:
+        found: dict[str, api.EncryptedValue] = {}
         failure: Exception | None = None
         for reply in replies:
             try:
-                answer = checked(reply)
-                found |= api.secrets(answer) if len(batch) > 1 else dict.fromkeys(batch, api.secret(answer))
+                answer = check_reply(reply)
+                found |= api.parse_secrets(answer) if len(batch) > 1 else dict.fromkeys(batch, api.parse_secret(answer))
             except (LockedError, VanishedError):
                 continue
             except (StaleSessionError, StoreError) as error:
@@ -162,12 +162,12 @@ class Reads:
             ticket.settle(found.get(path, failure))
 
 
-class _Call:
+class _BatchCall:
     """One call on a loop, for a batch of tickets.  It is sent and answered without a task, which would take two more
     turns of the loop."""
 
     def __init__(
-        self, reads: Reads, loop: asyncio.AbstractEventLoop, batch: dict[str, Ticket], deadline: Deadline
+        self, reads: ReadBatcher, loop: asyncio.AbstractEventLoop, batch: dict[str, PendingRead], deadline: Deadline
     ) -> None:
         self.bus: AsyncBus = reads._bus  # type: ignore[assignment]  # the one of a loop
         self._reads = reads
@@ -178,7 +178,7 @@ class _Call:
 
     async def send_in_turn(self) -> None:
         try:
-            await self.bus.turn(1, self._deadline)
+            await self.bus.wait_for_turn(1, self._deadline)
         except StoreError as error:
             self._fail(error)
         else:
@@ -186,7 +186,7 @@ class _Call:
 
     def send(self) -> None:
         try:
-            exchange = self._exchange = self.bus.send(self._reads._calls(self._batch))
+            exchange = self._exchange = self.bus.send(self._reads._build_calls(self._batch))
         except StoreError as error:
             self._fail(error)
             return
@@ -216,10 +216,10 @@ class _Call:
         self._wake([wakeup for ticket in self._batch.values() for wakeup in ticket.wakeups])
 
     def _wake(self, wakeups: list[Wakeup]) -> None:
-        for wakeup in wakeups[:_MOST_IN_A_TURN]:
+        for wakeup in wakeups[:_MAX_WAKEUPS_PER_ITERATION]:
             wakeup.wake()
-        if len(wakeups) > _MOST_IN_A_TURN:
-            self._loop.call_soon(self._wake, wakeups[_MOST_IN_A_TURN:])  # let other tasks run
+        if len(wakeups) > _MAX_WAKEUPS_PER_ITERATION:
+            self._loop.call_soon(self._wake, wakeups[_MAX_WAKEUPS_PER_ITERATION:])  # let other tasks run
 
 
 class ReadItem(Request[Any]):  # ``Sealed | None``; a type as a string would be compiled: see `model.named_tuple`
@@ -231,13 +231,13 @@ class ReadItem(Request[Any]):  # ``Sealed | None``; a type as a string would be 
 
     __slots__ = ("_deadline", "_path", "_reads")
 
-    def __init__(self, reads: Reads, path: str, deadline: Deadline) -> None:
+    def __init__(self, reads: ReadBatcher, path: str, deadline: Deadline) -> None:
         self._reads = reads
         self._path = path
         self._deadline = deadline
 
-    def perform(self) -> api.Sealed | None:
+    def perform(self) -> api.EncryptedValue | None:
         return self._reads.read_on_thread(self._path, self._deadline)
 
-    async def perform_async(self) -> api.Sealed | None:
+    async def perform_async(self) -> api.EncryptedValue | None:
         return await self._reads.read_on_loop(self._path, self._deadline)

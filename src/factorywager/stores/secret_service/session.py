@@ -33,15 +33,15 @@ _PUBLIC_KEY_BYTES: Final = 128
 _EXPONENT_BYTES: Final = 20
 # Lengths of `bytes` that fill the blocks in which CPython keeps an exponent, a number of the group, and a product.
 # It hands out blocks in steps of 16 bytes, those that were freed last first, from pools of 16 KiB (Objects/obmalloc.c).
-_FILLINGS: Final = (15, 31, 127, 143, 271, 287)
-_FILLED: Final = 256  # blocks of each size
+_OVERWRITE_SIZES: Final = (15, 31, 127, 143, 271, 287)
+_OVERWRITE_COUNT: Final = 256  # blocks of each size
 
 
 class BadCiphertextError(ValueError):
     """The ciphertext was not made with this session's key; the message never quotes it."""
 
 
-class DoubtfulKeyError(ValueError):
+class AmbiguousKeyError(ValueError):
     """The shared secret begins with a zero byte, which some daemons drop: the other side may have another key."""
 
 
@@ -53,16 +53,16 @@ class Handshake:
     """
 
     def __init__(self) -> None:
-        self._kept = LockedBuffer(_EXPONENT_BYTES)
-        self._draw()
+        self._exponent_buffer = LockedBuffer(_EXPONENT_BYTES)
+        self._renew_exponent()
 
-    def _draw(self) -> None:
-        self._kept.view[:] = _drawn().to_bytes(_EXPONENT_BYTES, "big")
+    def _renew_exponent(self) -> None:
+        self._exponent_buffer.view[:] = _generate_exponent().to_bytes(_EXPONENT_BYTES, "big")
         _overwrite_freed()
 
     @property
     def _exponent(self) -> int:
-        return int.from_bytes(self._kept.view, "big")
+        return int.from_bytes(self._exponent_buffer.view, "big")
 
     @cached_property
     def public_key(self) -> bytes:
@@ -71,12 +71,12 @@ class Handshake:
         The first is never 0xFF: KWallet 5 reads the key as a signed number, drops such a byte if the next one has its
         highest bit set too, and agrees on a different key.  That was one session in 512.
         """
-        while (key := self._power())[0] == 0xFF:
-            self._draw()
+        while (key := self._compute_public_key())[0] == 0xFF:
+            self._renew_exponent()
         _overwrite_freed()
         return key
 
-    def _power(self) -> bytes:
+    def _compute_public_key(self) -> bytes:
         return pow(2, self._exponent, _PRIME).to_bytes(_PUBLIC_KEY_BYTES, "big")
 
     def agree(self, peer: bytes) -> SessionKey:
@@ -91,27 +91,27 @@ class Handshake:
         if not 1 < public < _PRIME - 1:
             raise ValueError("the keyring service sent an invalid Diffie-Hellman public key")
         try:
-            return _derived(public, self._exponent)
+            return _derive_key(public, self._exponent)
         finally:
-            self._kept.wipe()
+            self._exponent_buffer.wipe()
             _overwrite_freed()
 
 
 def _overwrite_freed() -> None:
     """Have zeros written to the memory of the numbers that were just dropped."""
-    for length in _FILLINGS:
-        list(map(bytes, [length] * _FILLED))
+    for length in _OVERWRITE_SIZES:
+        list(map(bytes, [length] * _OVERWRITE_COUNT))
 
 
-def _drawn() -> int:
+def _generate_exponent() -> int:
     """An exponent."""
     return int.from_bytes(os.urandom(_EXPONENT_BYTES), "big") | 1 << (8 * _EXPONENT_BYTES - 1)
 
 
-def _derived(public: int, exponent: int) -> SessionKey:
+def _derive_key(public: int, exponent: int) -> SessionKey:
     shared = pow(public, exponent, _PRIME).to_bytes(_PUBLIC_KEY_BYTES, "big")
     if not shared[0]:
-        raise DoubtfulKeyError("could not agree on a session key with the keyring service")
+        raise AmbiguousKeyError("could not agree on a session key with the keyring service")
     return load_ciphers().derive(shared)
 
 

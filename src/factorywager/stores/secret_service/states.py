@@ -26,7 +26,7 @@ from typing import Final, Literal, TypeAlias
 
 from ...model.named_tuple import NamedTuple
 
-State: TypeAlias = Literal[
+ConnectionState: TypeAlias = Literal[
     "absent",
     "connected",  # the bus has accepted us
     "greeted",  # the daemon has answered a call that needs no session
@@ -36,7 +36,7 @@ State: TypeAlias = Literal[
 """The states of a link."""
 
 
-Event: TypeAlias = Literal[
+ConnectionEvent: TypeAlias = Literal[
     "connected",
     "greeted",
     "doubtful key",  # the daemon may have derived a different key: another handshake
@@ -52,7 +52,7 @@ Event: TypeAlias = Literal[
 """The events that move a link."""
 
 
-LINKS: Final[Mapping[State, Mapping[Event, State]]] = {
+CONNECTION_TRANSITIONS: Final[Mapping[ConnectionState, Mapping[ConnectionEvent, ConnectionState]]] = {
     "absent": {"connected": "connected", "failed": "lost"},
     "connected": {"greeted": "greeted", "failed": "lost"},
     "greeted": {
@@ -72,26 +72,26 @@ LINKS: Final[Mapping[State, Mapping[Event, State]]] = {
 }
 
 # Handshakes until a doubtful key is an error.  One in 256 is doubtful, so four in a row are one in four billion.
-MOST_HANDSHAKES: Final = 4
+MAX_HANDSHAKES: Final = 4
 # Attempts at a link.  A daemon that is being replaced is there again at the second (tests/daemons/test_life.py).
-MOST_CONNECTS: Final = 2
+MAX_CONNECT_ATTEMPTS: Final = 2
 
 
-class Life:
+class ConnectionLifecycle:
     """One connection's state in `CONNECTION_TRANSITIONS`."""
 
     __slots__ = ("state",)
 
     def __init__(self) -> None:
-        self.state: State = "absent"
+        self.state: ConnectionState = "absent"
 
-    def on(self, event: Event) -> None:
+    def transition(self, event: ConnectionEvent) -> None:
         """Apply an event. A lost connection stays lost."""
         if self.state != "lost":
-            self.state = LINKS[self.state][event]
+            self.state = CONNECTION_TRANSITIONS[self.state][event]
 
 
-class Retry(NamedTuple):
+class RetryPolicy(NamedTuple):
     """What to do when a step of an operation fails.
 
     Attributes:
@@ -101,13 +101,13 @@ class Retry(NamedTuple):
         pause: the pause before later restarts, in seconds.
     """
 
-    event: Event | None
+    event: ConnectionEvent | None
     again: int | None
     at_once: int = 0
     pause: float = 0.0
 
 
-Failure: TypeAlias = Literal[
+FailureKind: TypeAlias = Literal[
     "object vanished",  # `VanishedError`
     "session lost",  # `StaleSessionError`
     "connection ended",  # `UnavailableError`, and the bus is closed
@@ -118,25 +118,25 @@ Failure: TypeAlias = Literal[
 
 
 # To begin a verb anew is safe: reading changes nothing, and writing the same value twice is the same as once.
-RETRIES: Final[Mapping[Failure, Retry]] = {
+RETRIES: Final[Mapping[FailureKind, RetryPolicy]] = {
     # Another program deleted an item between our search and our call.  If that goes on, the daemon may contradict
     # itself, so it is asked less often: 5 and 10 ms are our choice.
-    "object vanished": Retry(event=None, again=None, at_once=5, pause=0.01),
+    "object vanished": RetryPolicy(event=None, again=None, at_once=5, pause=0.01),
     # These two share one new link: a daemon that loses the second as well is reported.
-    "session lost": Retry(event="session lost", again=1),
-    "connection ended": Retry(event="connection ended", again=1),
-    "message torn": Retry(event="message torn", again=0),
-    "other": Retry(event=None, again=0),
+    "session lost": RetryPolicy(event="session lost", again=1),
+    "connection ended": RetryPolicy(event="connection ended", again=1),
+    "message torn": RetryPolicy(event="message torn", again=0),
+    "other": RetryPolicy(event=None, again=0),
 }
 
 # Reads by a known path before the entry is searched for: while others change the collection without end, every
 # attempt may meet new items.  Our choice; churn in tests/coherence rarely takes a second one.
-MOST_KNOWN_READS: Final = 3
+MAX_KNOWN_READS: Final = 3
 # Listings of a service that changes while it is listed; the last one may lack an entry that moved meanwhile.
-MOST_LISTINGS: Final = 10
+MAX_LISTINGS: Final = 10
 
 
-Item: TypeAlias = Literal[
+ItemState: TypeAlias = Literal[
     "unknown",
     "known",  # the only item of one entry
     "unidentified",  # appeared or changed, and may be a known entry's second item: ask before trusting any
@@ -144,7 +144,7 @@ Item: TypeAlias = Literal[
 """The states of an item, by its path."""
 
 
-Change: TypeAlias = Literal[
+ItemEvent: TypeAlias = Literal[
     "found",  # by a search or a write of ours, alone, with no change since
     "signaled",  # ItemCreated or ItemChanged
     "deleted",  # ItemDeleted
@@ -156,7 +156,7 @@ Change: TypeAlias = Literal[
 """The events that move an item."""
 
 
-ITEMS: Final[Mapping[Item, Mapping[Change, Item]]] = {
+ITEM_TRANSITIONS: Final[Mapping[ItemState, Mapping[ItemEvent, ItemState]]] = {
     "unknown": {"found": "known", "signaled": "unidentified", "deleted": "unknown"},
     "known": {
         "found": "known",
@@ -176,7 +176,7 @@ ITEMS: Final[Mapping[Item, Mapping[Change, Item]]] = {
 }
 
 
-Dialog: TypeAlias = Literal[
+PromptState: TypeAlias = Literal[
     "ready",
     "shown",
     "cooling",
@@ -184,7 +184,7 @@ Dialog: TypeAlias = Literal[
 """The states of the prompts."""
 
 
-Answer: TypeAlias = Literal[
+PromptEvent: TypeAlias = Literal[
     "shown",
     "completed",
     "dismissed",
@@ -195,7 +195,7 @@ Answer: TypeAlias = Literal[
 """The events that move a prompt."""
 
 
-PROMPTS: Final[Mapping[Dialog, Mapping[Answer, Dialog]]] = {
+PROMPT_TRANSITIONS: Final[Mapping[PromptState, Mapping[PromptEvent, PromptState]]] = {
     "ready": {"shown": "shown"},
     "shown": {
         "completed": "ready",

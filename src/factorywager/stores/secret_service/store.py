@@ -10,9 +10,9 @@ from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ..store import Options, Terms
 from . import messages as api
-from .conversation import Conversation, converse, distrust
-from .items import Matches, choose, delete_item, read_entry, read_known, search
-from .link import SessionLinks
+from .conversation import Conversation, drop_if_torn, run_conversation
+from .items import Matches, choose_items, delete_item, read_entry, read_known, search
+from .link import KeyringConnections
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..abilities import Diagnosis, Stamps, Watch
 
     Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
-    Foreigners: TypeAlias = list[Foreign]
+    ForeignEntries: TypeAlias = list[Foreign]
 
 T = TypeVar("T")
 
@@ -39,35 +39,35 @@ class SecretServiceStore:
     lasting = True
 
     def __init__(self) -> None:
-        self._shared: SessionLinks | None = None
+        self._shared: KeyringConnections | None = None
         self._prompts = DaemonPrompts()
 
     @property
-    def _links(self) -> SessionLinks:
+    def _connections(self) -> KeyringConnections:
         if self._shared is None:
-            self._shared = SessionLinks.shared(self)
+            self._shared = KeyringConnections.shared(self)
         return self._shared
 
     # --- the store ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         def act(conversation: Conversation) -> Flow[Secret | None]:
-            link = conversation.link
-            known = yield from read_known(link, ref, terms.deadline)
+            connection = conversation.connection
+            known = yield from read_known(connection, ref, terms.deadline)
             if known is not None:
                 return known
-            since = link.paths.now
+            since = connection.paths.position
             matches = yield from _search(conversation, ref)
             if not matches.all:
                 return None
-            paths = yield from choose(conversation, matches)
+            paths = yield from choose_items(conversation, matches)
             yield from conversation.unlock([path for path in paths if path in matches.locked])
             secret = yield from read_entry(conversation, ref, paths, since)
             if len(matches.all) == 1:
-                link.remember(ref, paths[0], since)
+                connection.remember(ref, paths[0], since)
             return secret
 
-        return self._converse(act, terms)
+        return self._run(act, terms)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         outcomes = yield from self.set_each(ref.service, {ref.name: value}, terms, options)
@@ -97,16 +97,16 @@ class SecretServiceStore:
             yield from conversation.save(matches.all)
             return removed
 
-        return self._converse(act, terms)
+        return self._run(act, terms)
 
     def close(self) -> None:
         shared, self._shared = self._shared, None
         if shared is not None:
-            shared.leave(self)
+            shared.release(self)
 
     def reach(self, terms: Terms) -> Flow[str]:
         """Connect, and nothing else; raises `UnavailableError` if there is no secret service."""
-        yield from self._links.obtain(terms.deadline)
+        yield from self._connections.obtain(terms.deadline)
         return "a Secret Service keyring is running on the session bus"
 
     # --- abilities ----------------------------------------------------------------------------
@@ -115,12 +115,12 @@ class SecretServiceStore:
         def act(conversation: Conversation) -> Flow[bool]:
             return bool((yield from _search(conversation, ref)).all)
 
-        return self._converse(act, terms)
+        return self._run(act, terms)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         from .bulk import read_service
 
-        return self._converse(lambda conversation: read_service(conversation, service, names), terms)
+        return self._run(lambda conversation: read_service(conversation, service, names), terms)
 
     def set_each(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
@@ -130,12 +130,12 @@ class SecretServiceStore:
         def act(conversation: Conversation) -> Flow[dict[str, StoreError | None]]:
             outcomes = yield from write_each(conversation, service, values, acknowledged)
             if any(outcomes.values()):
-                distrust(self._links, conversation.link)
+                drop_if_torn(self._connections, conversation.connection)
             return outcomes
 
         acknowledged: set[str] = set()
         try:
-            outcomes = yield from self._converse(act, terms)
+            outcomes = yield from self._run(act, terms)
         except StoreError as error:  # the connection, or the time, was lost midway
             if not acknowledged:
                 raise
@@ -149,66 +149,66 @@ class SecretServiceStore:
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
         from .bulk import delete_names
 
-        return self._converse(lambda conversation: delete_names(conversation, service, names), terms)
+        return self._run(lambda conversation: delete_names(conversation, service, names), terms)
 
-    def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        from .writes import rehearse
+    def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+        from .writes import check_writes
 
-        return self._converse(lambda conversation: rehearse(conversation, service, values), terms)
+        return self._run(lambda conversation: check_writes(conversation, service, values), terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from .watch import ItemWatch
 
-        return self._converse(lambda conversation: ItemWatch.start(conversation, service), terms)
+        return self._run(lambda conversation: ItemWatch.start(conversation, service), terms)
 
     def stamps(self, terms: Terms) -> Flow[Stamps | None]:
         """``None`` if the daemon's signals cannot be relied on to report every change."""
         from .changes import SignalStamps
 
         def act(conversation: Conversation) -> Flow[Stamps | None]:
-            if not conversation.link.daemon.orders_signals:
+            if not conversation.connection.daemon.orders_signals:
                 return None
             stamps: Stamps = yield Work(lambda: SignalStamps.start(terms.deadline), terms.deadline)
             return stamps
 
-        return self._converse(act, terms)
+        return self._run(act, terms)
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
         from .examine import examine
 
-        return (yield from examine(self._links, terms))
+        return (yield from examine(self._connections, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
         from .listing import list_service
 
-        return self._converse(lambda conversation: list_service(conversation, service), terms)
+        return self._run(lambda conversation: list_service(conversation, service), terms)
 
     def list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Infos]:
         """List the entries with accepted names, faster than `list`.  If there is only one, it has no dates."""
         from .listing import list_matching
 
-        return self._converse(lambda conversation: list_matching(conversation, service, accepts), terms)
+        return self._run(lambda conversation: list_matching(conversation, service, accepts), terms)
 
-    def list_foreign(self, service: str | None, terms: Terms) -> Flow[Foreigners]:
+    def list_foreign(self, service: str | None, terms: Terms) -> Flow[ForeignEntries]:
         from .foreign import list_foreign
 
-        return self._converse(lambda conversation: list_foreign(conversation, service), terms)
+        return self._run(lambda conversation: list_foreign(conversation, service), terms)
 
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
         from .foreign import read_foreign
 
-        return self._converse(lambda conversation: read_foreign(conversation, wanted), terms)
+        return self._run(lambda conversation: read_foreign(conversation, wanted), terms)
 
     def delete_foreign(self, wanted: Foreign, terms: Terms) -> Flow[bool]:
         from .foreign import delete_foreign
 
-        return self._converse(lambda conversation: delete_foreign(conversation, wanted), terms)
+        return self._run(lambda conversation: delete_foreign(conversation, wanted), terms)
 
-    def _converse(self, act: Callable[[Conversation], Flow[T]], terms: Terms) -> Flow[T]:
-        return converse(self._links, self._prompts, terms, act)
+    def _run(self, act: Callable[[Conversation], Flow[T]], terms: Terms) -> Flow[T]:
+        return run_conversation(self._connections, self._prompts, terms, act)
 
 
 def _search(conversation: Conversation, ref: Ref) -> Flow[Matches]:
-    if not conversation.link.daemon.keeps_name(ref):
+    if not conversation.connection.daemon.keeps_name(ref):
         return Matches([], [])  # the daemon would search for a different name
     return (yield from search(conversation, api.attributes(ref)))

@@ -21,23 +21,23 @@ from .conversation import Conversation
 _PROBE: Final = Ref(DOCTOR, "backslash")
 
 
-def unkept(conversation: Conversation, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
+def find_unsafe_values(conversation: Conversation, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
     """The names of the values that the default collection would lose."""
-    names = [name for name, value in values.items() if conversation.link.daemon.spoils(value)]
-    collection = yield from conversation.link.default_collection(conversation.deadline)
-    path = collection and _file(collection)
-    if not path or not _begins_as_text(path) or (yield from _escapes(conversation, collection or "", path)):
+    names = [name for name, value in values.items() if conversation.connection.daemon.would_corrupt(value)]
+    collection = yield from conversation.connection.default_collection(conversation.deadline)
+    path = collection and _locate_keyring_file(collection)
+    if not path or not _is_text_format(path) or (yield from _writes_escapes(conversation, collection or "", path)):
         return []
     return names
 
 
-def _file(collection: str) -> str:
+def _locate_keyring_file(collection: str) -> str:
     """The file of a collection; its path has the file's name, with an underscore and two digits for odd characters."""
     name = collection.rpartition("/")[2].replace("_", "%")
     return f"{data_home()}/keyrings/{unquote(name, errors='surrogateescape')}.keyring"
 
 
-def _begins_as_text(path: str) -> bool:
+def _is_text_format(path: str) -> bool:
     try:
         with open(path, "rb") as file:
             return file.read(9) == b"[keyring]"
@@ -45,20 +45,20 @@ def _begins_as_text(path: str) -> bool:
         return False
 
 
-def _escapes(conversation: Conversation, collection: str, path: str) -> Flow[bool]:
+def _writes_escapes(conversation: Conversation, collection: str, path: str) -> Flow[bool]:
     """Whether this daemon writes escapes, as those of some distributions do.
 
     A backslash shows it, which costs no other entry.
     """
-    from .writes import encrypted
+    from .writes import encrypt_value
 
     yield from conversation.unlock([collection])
-    secret = encrypted(conversation.link, Secret(b"\\"))
-    item, _ = api.object_and_prompt((yield from conversation.ask(api.create_item(collection, _PROBE, secret))))
+    secret = encrypt_value(conversation.connection, Secret(b"\\"))
+    item, _ = api.parse_object_and_prompt((yield from conversation.ask(api.create_item(collection, _PROBE, secret))))
     try:
         with open(path, "rb") as file, mmap(file.fileno(), 0, access=ACCESS_READ) as text:
             return text.find(b"\nsecret=\\\n") < 0
     except (OSError, ValueError):  # it is being replaced
         return False
     finally:
-        conversation.link.bus.post(api.delete_item(item))
+        conversation.connection.bus.post(api.delete_item(item))

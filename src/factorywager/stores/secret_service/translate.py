@@ -18,7 +18,7 @@ from ...errors import (
     UnavailableError,
 )
 from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 
 STORE: Final = "secret-service"
 
@@ -69,7 +69,7 @@ _GONE = frozenset({"org.freedesktop.DBus.Error.Disconnected", "org.freedesktop.D
 _SLOW = frozenset({"org.freedesktop.DBus.Error.Timeout", "org.freedesktop.DBus.Error.TimedOut"})
 
 
-def checked(reply: Received) -> Received:
+def check_reply(reply: IncomingMessage) -> IncomingMessage:
     """The reply, if it is a result.
 
     Raises:

@@ -5,18 +5,18 @@ from __future__ import annotations
 from ...errors import UnavailableError
 from ...flow import Deadline, Flow
 from ...model import Change, ChangeKind, Ref
-from ...transports.bus.requests import Hear
+from ...transports.bus.requests import WaitForSignal
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.conversation import Subscription
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from ..abilities import Watch
 from . import messages as api
 from .conversation import Conversation
-from .items import describe, search
-from .link import SessionLink
+from .items import describe_items, search
+from .link import KeyringConnection
 from .translate import STORE, StaleSessionError
 
-_SECONDS_TO_DESCRIBE = 10.0  # our choice: a third of the default timeout of a verb
+_DESCRIBE_TIMEOUT = 10.0  # our choice: a third of the default timeout of a verb
 
 _KINDS: dict[str | None, ChangeKind] = {
     "ItemCreated": ChangeKind.CREATED,
@@ -31,8 +31,8 @@ class ItemWatch:
     A deleted item has no attributes any more, so the watch remembers the entry of every path it has seen.
     """
 
-    def __init__(self, link: SessionLink, service: str | None, subscription: Subscription) -> None:
-        self._link = link
+    def __init__(self, connection: KeyringConnection, service: str | None, subscription: Subscription) -> None:
+        self._connection = connection
         self._service = service
         self._subscription = subscription
         self._known: dict[str, Ref] = {}
@@ -40,18 +40,18 @@ class ItemWatch:
     @classmethod
     def start(cls, conversation: Conversation, service: str | None) -> Flow[Watch]:
         """Subscribe, and learn which entries there are now."""
-        link = conversation.link
+        connection = conversation.connection
         # Signals of earlier changes may still be on their way; they arrive before the reply to any call.
         yield from conversation.ask(api.read_alias("default"))
-        subscription = link.bus.router.subscribe(
+        subscription = connection.bus.router.subscribe(
             lambda signal: (
-                (api.is_item_signal(signal) and dbus.sender(signal) == link.owner) or api.is_owner_change(signal)
+                (api.is_item_signal(signal) and dbus.sender(signal) == connection.owner) or api.is_owner_change(signal)
             ),
             vital=False,  # an unread watch must not end the others' connection
         )
-        watch = cls(link, service, subscription)
+        watch = cls(connection, service, subscription)
         try:
-            matches = yield from search(conversation, api.attributes_of_service(service))
+            matches = yield from search(conversation, api.service_attributes(service))
             yield from watch._learn(matches.unlocked, conversation.deadline)
         except BaseException:
             watch.close()
@@ -60,9 +60,9 @@ class ItemWatch:
 
     def next(self) -> Flow[Change]:
         while True:
-            signal: Received = yield Hear(self._link.bus, self._subscription, Deadline(None))
+            signal: IncomingMessage = yield WaitForSignal(self._connection.bus, self._subscription, Deadline(None))
             if api.is_owner_change(signal):
-                raise _gone()
+                raise _make_stopped_error()
             kind = _KINDS[dbus.member(signal)]
             (path,) = dbus.body(signal, "o")
             if path == api.NO_PATH:  # KeePassXC: the item has no path yet, or no longer has one
@@ -73,21 +73,21 @@ class ItemWatch:
                 kind = ChangeKind.CHANGED if path in self._known else ChangeKind.CREATED
             if kind is not ChangeKind.DELETED:
                 try:
-                    yield from self._learn([path], Deadline(_SECONDS_TO_DESCRIBE))
+                    yield from self._learn([path], Deadline(_DESCRIBE_TIMEOUT))
                 except StaleSessionError:
-                    raise _gone() from None
+                    raise _make_stopped_error() from None
             ref = self._known.pop(path, None) if kind is ChangeKind.DELETED else self._known.get(path)
             if ref is not None and self._service in (None, ref.service):
                 return Change(kind, ref.service, ref.name, STORE)
 
     def close(self) -> None:
-        self._link.bus.end(self._subscription)
+        self._connection.bus.end(self._subscription)
 
     def _learn(self, paths: list[str], deadline: Deadline) -> Flow[None]:
-        for item in (yield from describe(self._link, paths, deadline)):
+        for item in (yield from describe_items(self._connection, paths, deadline)):
             if item.ref is not None:
                 self._known[item.path] = item.ref
 
 
-def _gone() -> UnavailableError:
+def _make_stopped_error() -> UnavailableError:
     return UnavailableError("the keyring service stopped", hint="start watching again once it is running", store=STORE)

@@ -16,20 +16,20 @@ from ...errors import (
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import Received
+from ...transports.bus.wire.received import IncomingMessage
 from . import messages as api
 from .conversation import Conversation
 from .daemon import EXPOSE_HINT
-from .items import Matches, delete_item, reveal_default
-from .link import SessionLink
-from .translate import STORE, StaleSessionError, VanishedError, checked
+from .items import Matches, delete_item, unlock_default_for_search
+from .link import KeyringConnection
+from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 _NO_COLLECTION_HINT = (
     "log in to your desktop to create one, or use the vault (FACTORYWAGER_STORE=vault); on a "
     "headless machine you can also run `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`"
 )
 
-_LONGEST_ARRAY: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
+_MAX_ARRAY_SIZE: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
 
 
 def write_each(
@@ -43,62 +43,64 @@ def write_each(
     Raises:
         StoreError: there is no collection to write to, or it stays locked, or the connection was lost.
     """
-    daemon = conversation.link.daemon
+    daemon = conversation.connection.daemon
     outcomes: dict[str, StoreError | None] = {
-        name: _unkeepable() for name in values if not daemon.keeps_name(Ref(service, name))
+        name: _make_unsafe_name_error() for name in values if not daemon.keeps_name(Ref(service, name))
     }
     values = {name: value for name, value in values.items() if name not in outcomes}
     if daemon.writes_by_prompt:
-        collection = yield from _collection(conversation)
-        yield from reveal_default(conversation)
+        collection = yield from _ensure_collection(conversation)
+        yield from unlock_default_for_search(conversation)
         for name, value in values.items():
-            outcomes[name] = yield from _attempt(_place(conversation, collection, Ref(service, name), value))
+            outcomes[name] = yield from _attempt(
+                _write_to_keepassxc(conversation, collection, Ref(service, name), value)
+            )
             if outcomes[name] is None:
                 acknowledged.add(name)
         return outcomes
-    if any(map(daemon.spoils, values.values())):
-        from .textual import unkept
+    if any(map(daemon.would_corrupt, values.values())):
+        from .textual import find_unsafe_values
 
-        for name in (yield from unkept(conversation, values)):
-            outcomes[name] = _unwritable()
+        for name in (yield from find_unsafe_values(conversation, values)):
+            outcomes[name] = _make_unsafe_value_error()
         values = {name: value for name, value in values.items() if name not in outcomes}
     try:
-        collection = api.DEFAULT_ALIAS if daemon.takes_alias else (yield from _collection(conversation))
+        collection = api.DEFAULT_ALIAS if daemon.takes_alias else (yield from _ensure_collection(conversation))
         outcomes |= yield from _write(conversation, collection, service, values, acknowledged)
     except VanishedError:
         if not daemon.takes_alias:
             raise
-        collection = yield from _collection(conversation)  # nothing has the alias
+        collection = yield from _ensure_collection(conversation)  # nothing has the alias
         outcomes |= yield from _write(conversation, collection, service, values, acknowledged)
     locked = {name: values[name] for name, error in outcomes.items() if isinstance(error, LockedError)}
     if locked:
-        collection = yield from _collection(conversation)
+        collection = yield from _ensure_collection(conversation)
         yield from conversation.unlock([collection])
         outcomes |= yield from _write(conversation, collection, service, locked, acknowledged)
     if daemon.writes_late and acknowledged:
         try:
             yield from conversation.save([collection])
         except (StaleSessionError, UnavailableError):
-            if not conversation.link.bus.closed:  # it is the daemon that has ended, and the values with it
+            if not conversation.connection.bus.closed:  # it is the daemon that has ended, and the values with it
                 acknowledged.clear()
             raise
     return outcomes
 
 
-def rehearse(conversation: Conversation, service: str, values: Mapping[str, Secret]) -> Flow[None]:
+def check_writes(conversation: Conversation, service: str, values: Mapping[str, Secret]) -> Flow[None]:
     """Raise what `write_each` would raise before it writes; unlocks the collection, and creates none."""
-    link = conversation.link
+    connection = conversation.connection
     for name in values:
-        if not link.daemon.keeps_name(Ref(service, name)):
-            raise _unkeepable()
-    collection = yield from link.default_collection(conversation.deadline)
+        if not connection.daemon.keeps_name(Ref(service, name)):
+            raise _make_unsafe_name_error()
+    collection = yield from connection.default_collection(conversation.deadline)
     if collection is None:
-        if link.daemon.hides_default:
-            raise _hidden()
+        if connection.daemon.hides_default:
+            raise _make_hidden_database_error()
         if not conversation.terms.interactive:
-            raise (yield from _no_collection(conversation))
+            raise (yield from _make_no_collection_error(conversation))
         return
-    locked: bool = api.property_value((yield from conversation.ask(api.collection_locked(collection))), "b")
+    locked: bool = api.parse_property((yield from conversation.ask(api.collection_locked(collection))), "b")
     if locked:
         yield from conversation.unlock([collection])
 
@@ -120,13 +122,13 @@ def _write(
     Each creation is followed by a search for the entry's other items.  An entry whose only item is known needs no
     search, if no item but those written here has changed by the time of the last reply.
     """
-    link = conversation.link
-    paths = link.paths
-    since = paths.now
+    connection = conversation.connection
+    paths = connection.paths
+    since = paths.position
     refs = [Ref(service, name) for name in values]
     known = {} if paths.unidentified else {ref: path for ref in refs if (path := paths.find(ref)) is not None}
     creations = [
-        api.create_item(collection, ref, encrypted(link, value))
+        api.create_item(collection, ref, encrypt_value(connection, value))
         for ref, value in zip(refs, values.values(), strict=True)
     ]
     # a search right behind its creation, so that what others do between the two matters as little as it can
@@ -135,7 +137,7 @@ def _write(
         for ref, creation in zip(refs, creations, strict=True)
         for call in ([creation] if ref in known else [creation, api.search(api.attributes(ref))])
     ]
-    arrived: list[Received | None] = []
+    arrived: list[IncomingMessage | None] = []
     try:
         yield from conversation.ask_all(calls, arrived)
     finally:
@@ -144,44 +146,48 @@ def _write(
         acknowledged |= {ref.name for ref, (reply, _) in answers.items() if _is_stored(reply)}
     created = {ref: reply for ref, (reply, _) in answers.items() if reply is not None}
     matching = {ref: reply for ref, (_, reply) in answers.items() if reply is not None}
-    if not _undisturbed(link, known, created, since):
+    if not _is_undisturbed(connection, known, created, since):
         searches = yield from conversation.ask_all([api.search(api.attributes(ref)) for ref in known])
         matching |= zip(known, searches, strict=True)
     for ref in known.keys() - matching.keys():
-        link.remember(ref, known[ref], max(reply.position for reply in created.values()))
+        connection.remember(ref, known[ref], max(reply.position for reply in created.values()))
     outcomes: dict[str, StoreError | None] = {}
     for ref, reply in created.items():
         outcomes[ref.name] = yield from _attempt(_finish(conversation, ref, reply, matching.get(ref)))
     return outcomes
 
 
-def _is_stored(created: Received | None) -> bool:
+def _is_stored(created: IncomingMessage | None) -> bool:
     """Whether the daemon reports that it has stored an item, and not that it will ask the user first."""
     if created is None or dbus.error_name(created) is not None:
         return False
     try:
-        item, prompt = api.object_and_prompt(created)
+        item, prompt = api.parse_object_and_prompt(created)
     except StoreError:  # not what the interface defines
         return False
     return item != api.NO_PATH and prompt == api.NO_PATH
 
 
-def _undisturbed(link: SessionLink, known: Mapping[Ref, str], created: Mapping[Ref, Received], since: int) -> bool:
+def _is_undisturbed(
+    connection: KeyringConnection, known: Mapping[Ref, str], created: Mapping[Ref, IncomingMessage], since: int
+) -> bool:
     """Whether each known item was replaced, and after ``since`` no item has changed but by these creations."""
     written: set[str] = set()
     for ref, reply in created.items():
         if dbus.error_name(reply) is None:
-            item, _ = api.object_and_prompt(reply)
-            if known.get(ref, item) != item or link.paths.changed(item, reply.position):
+            item, _ = api.parse_object_and_prompt(reply)
+            if known.get(ref, item) != item or connection.paths.has_changed(item, reply.position):
                 return False
             written.add(item)
-    return bool(known) and link.paths.changed_only(written, since)
+    return bool(known) and connection.paths.changed_only(written, since)
 
 
-def _finish(conversation: Conversation, ref: Ref, created: Received, matching: Received | None) -> Flow[None]:
+def _finish(
+    conversation: Conversation, ref: Ref, created: IncomingMessage, matching: IncomingMessage | None
+) -> Flow[None]:
     """Check what was created, and remove the entry's other items in the same collection."""
-    link = conversation.link
-    item, prompt = api.object_and_prompt(checked(created))
+    connection = conversation.connection
+    item, prompt = api.parse_object_and_prompt(check_reply(created))
     if prompt != api.NO_PATH:
         yield from conversation.run_prompt(prompt)
         return
@@ -189,8 +195,8 @@ def _finish(conversation: Conversation, ref: Ref, created: Received, matching: R
         raise PlatformError("the keyring reported success but did not store the secret", store=STORE)
     if matching is None:
         return
-    unlocked, locked = api.found(checked(matching))
-    if item not in (*unlocked, *locked) and link.daemon.drops_attributes:
+    unlocked, locked = api.parse_search_result(check_reply(matching))
+    if item not in (*unlocked, *locked) and connection.daemon.drops_attributes:
         # After a kill KWallet may have an item with this label and no attributes (as if it had died between writing its
         # two files).  CreateItem replaces its value and ignores the new attributes, so no search ever finds it.
         yield from delete_item(conversation, item)
@@ -201,23 +207,23 @@ def _finish(conversation: Conversation, ref: Ref, created: Received, matching: R
     if twins:
         yield from conversation.ask_all([api.delete_item(path) for path in twins])
     elif [*unlocked, *locked] == [item]:
-        link.remember(ref, item, matching.position)
+        connection.remember(ref, item, matching.position)
 
 
-def _place(conversation: Conversation, collection: str, ref: Ref, value: Secret) -> Flow[None]:
+def _write_to_keepassxc(conversation: Conversation, collection: str, ref: Ref, value: Secret) -> Flow[None]:
     """Write one entry into KeePassXC.
 
     CreateItem always asks the user before it replaces an item that another connection created; SetSecret does not if
     this program may read the item.  For a new item CreateItem does not either, but does its work only when its prompt
     is run.
     """
-    link = conversation.link
-    matches = Matches(*api.found((yield from conversation.ask(api.search(api.attributes(ref))))))
+    connection = conversation.connection
+    matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(api.attributes(ref))))))
     own = [path for path in matches.all if api.collection_of(path) == collection]
-    secret = encrypted(link, value)
+    secret = encrypt_value(connection, value)
     if not own:
         created = yield from conversation.ask(api.create_item(collection, ref, secret))
-        _, prompt = api.object_and_prompt(created)
+        _, prompt = api.parse_object_and_prompt(created)
         yield from conversation.run_prompt(prompt, silent=True)
         return
     item, *twins = own
@@ -228,14 +234,14 @@ def _place(conversation: Conversation, collection: str, ref: Ref, value: Secret)
         yield from delete_item(conversation, twin)
 
 
-def encrypted(link: SessionLink, value: Secret) -> api.Ciphertext:
+def encrypt_value(connection: KeyringConnection, value: Secret) -> api.Ciphertext:
     """A value as it travels."""
     try:
-        vector, ciphertext = link.key.encrypt(value)
+        vector, ciphertext = connection.key.encrypt(value)
     except ValueError:  # the collector has wiped the key before a `__del__` that still writes
         raise StaleSessionError("the session key is no longer available") from None
-    secret = api.Ciphertext(link.session, vector, ciphertext, link.daemon.content_type(value))
-    if len(secret.value) > _LONGEST_ARRAY:
+    secret = api.Ciphertext(connection.session, vector, ciphertext, connection.daemon.content_type(value))
+    if len(secret.value) > _MAX_ARRAY_SIZE:
         raise TooLongError(
             "value too long: D-Bus allows at most 64 MiB",
             hint="keep the data in an encrypted file and store only its key",
@@ -244,7 +250,7 @@ def encrypted(link: SessionLink, value: Secret) -> api.Ciphertext:
     return secret
 
 
-def _unkeepable() -> PlatformError:
+def _make_unsafe_name_error() -> PlatformError:
     return PlatformError(
         "the keyring cannot store a name that starts with a byte order mark or contains control characters",
         hint="remove those characters from the name, or use the vault (FACTORYWAGER_STORE=vault)",
@@ -252,7 +258,7 @@ def _unkeepable() -> PlatformError:
     )
 
 
-def _unwritable() -> PlatformError:
+def _make_unsafe_value_error() -> PlatformError:
     return PlatformError(
         "cannot store this value safely: in a keyring without a password, GNOME Keyring would lose it and possibly "
         "every other entry",
@@ -261,20 +267,20 @@ def _unwritable() -> PlatformError:
     )
 
 
-def _hidden() -> UnavailableError:
+def _make_hidden_database_error() -> UnavailableError:
     return UnavailableError(
         "KeePassXC has no open database with Secret Service integration enabled", hint=EXPOSE_HINT, store=STORE
     )
 
 
-def _no_collection(conversation: Conversation) -> Flow[UnavailableError]:
-    hint = yield from way_to_default(conversation.link, conversation.deadline)
+def _make_no_collection_error(conversation: Conversation) -> Flow[UnavailableError]:
+    hint = yield from suggest_default_collection(conversation.connection, conversation.deadline)
     return UnavailableError("the keyring has no default collection to store secrets in", hint=hint, store=STORE)
 
 
-def way_to_default(link: SessionLink, deadline: Deadline) -> Flow[str]:
+def suggest_default_collection(connection: KeyringConnection, deadline: Deadline) -> Flow[str]:
     """Return a hint on how to get a default collection. A user who has deleted theirs may have others."""
-    collections = yield from link.collections(deadline)
+    collections = yield from connection.collections(deadline)
     other = next((path for path in collections if path != api.SESSION_COLLECTION), None)
     if other is None:
         return _NO_COLLECTION_HINT
@@ -282,23 +288,23 @@ def way_to_default(link: SessionLink, deadline: Deadline) -> Flow[str]:
     return f"make another collection the default with `busctl --user call {call}`"
 
 
-def _collection(conversation: Conversation) -> Flow[str]:
+def _ensure_collection(conversation: Conversation) -> Flow[str]:
     """The collection to write to.  If there is none, it is created, with the daemon's prompt for its password."""
-    link = conversation.link
-    collection = yield from link.default_collection(conversation.deadline)
+    connection = conversation.connection
+    collection = yield from connection.default_collection(conversation.deadline)
     if collection is not None:
         return collection
-    if link.daemon.hides_default:
+    if connection.daemon.hides_default:
         # CreateCollection would open its dialog for a new database.
-        raise _hidden()
+        raise _make_hidden_database_error()
     reply = yield from conversation.ask(api.create_collection("Login", "default"))
-    created, prompt = api.object_and_prompt(reply)
+    created, prompt = api.parse_object_and_prompt(reply)
     if prompt != api.NO_PATH:
         try:
             yield from conversation.run_prompt(prompt)
         except InteractionNotAllowedError:
-            raise (yield from _no_collection(conversation)) from None
-        created = (yield from link.default_collection(conversation.deadline)) or api.NO_PATH
+            raise (yield from _make_no_collection_error(conversation)) from None
+        created = (yield from connection.default_collection(conversation.deadline)) or api.NO_PATH
     if created == api.NO_PATH:
         raise UnavailableError(
             "could not create the keyring's default collection", hint=_NO_COLLECTION_HINT, store=STORE

@@ -18,35 +18,35 @@ from ...errors import (
     warn,
 )
 from ...flow import Flow, Lock, Work, forks
-from ...flow.late import once_ended
+from ...flow.late import run_after_abandoned_calls
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import TEAM, typed
+from ...model.ref import TEAM, format_ref_arguments
 from ..store import PLAIN, Store, Terms
 from . import place
 from .file import (
     FILE,
     STORE,
-    Book,
-    Names,
-    damage,
-    decode,
-    encode,
-    names_in,
-    unenclosed,
+    LineNames,
+    TeamFileContents,
+    decode_keys,
+    decode_team_file,
+    encode_team_file,
+    make_damage_error,
+    parse_line_names,
 )
 from .identity import IDENTITY, TeamIdentity, needs_plugin, read_team_identities
-from .opened import OpenTeam, enveloped
+from .opened import OpenTeam, encrypt_keys_to_members
 
 if TYPE_CHECKING:
     from contextlib import ExitStack
 
     from ...model.settings import Settings
-    from ..choice import Choice
+    from ..choice import StoreChoice
 
 T = TypeVar("T")
 
-_EARLIER: Final = "is an old version from before a member was removed"
+_OUTDATED_MESSAGE: Final = "is an old version from before a member was removed"
 
 
 class TeamAccess:
@@ -57,14 +57,14 @@ class TeamAccess:
         keeper: selects the store that holds this user's identity and the ID of the last team key that they saw.
     """
 
-    def __init__(self, where: str, settings: Settings, keeper: Callable[[], Choice]) -> None:
+    def __init__(self, where: str, settings: Settings, keeper: Callable[[], StoreChoice]) -> None:
         self._where = where
         self._settings = settings
-        self._make_keeper = keeper
-        self._keeper: Choice | None = None
+        self._make_key_store = keeper
+        self._key_store: StoreChoice | None = None
         self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str] | None = None
-        self._parsed: tuple[bytes, Book] | None = None  # the file as it was last read, still encrypted
-        self._seen: str | None = None  # the name of the key that this user's store remembers
+        self._parsed: tuple[bytes, TeamFileContents] | None = None  # the file as it was last read, still encrypted
+        self._trusted_key: str | None = None  # the name of the key that this user's store remembers
         self.after_fork()
         forks.reset_in_child(self)
 
@@ -78,14 +78,14 @@ class TeamAccess:
         """Whether there is a file."""
         return os.path.lexists(self.path)
 
-    def mentions(self, names: Iterable[Names], terms: Terms) -> Flow[bool]:
+    def mentions(self, names: Iterable[LineNames], terms: Terms) -> Flow[bool]:
         """Whether the file has lines about any of these entries, which can be seen without a key.
 
         Raises:
             UnavailableError: there is no file.
         """
-        _, book = yield from self._read_book(self.path, terms)
-        return bool(book.damaged) or not book.lines.keys().isdisjoint(names)
+        _, contents = yield from self._read_contents(self.path, terms)
+        return bool(contents.damaged) or not contents.lines.keys().isdisjoint(names)
 
     def read(self, terms: Terms) -> Flow[OpenTeam]:
         """The file, opened.
@@ -96,20 +96,22 @@ class TeamAccess:
             AuthenticationError: the team's key does not follow from the one that this user has seen.
         """
         path = self.path
-        raw, book = yield from self._read_book(path, terms)
-        if self._opened is None or self._opened[0] != book.envelopes:
+        raw, contents = yield from self._read_contents(path, terms)
+        if self._opened is None or self._opened[0] != contents.envelopes:
             identities = yield from self.identities(terms)
-            keys, public = yield Work(lambda: _keys(book, identities), terms.deadline)
-            self._seen = yield from self._recalled(_of_team(path), terms)
-            if self._is_earlier(keys):
-                before = (yield from self._recalled(_before(path), terms)) or ""
+            keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
+            self._trusted_key = yield from self._recall(_trusted_key_ref(path), terms)
+            if self._is_outdated(keys):
+                before = (yield from self._recall(_previous_keys_ref(path), terms)) or ""
                 if next(iter(keys)) not in before.split():
-                    raise _strange_key(path)
-                warn(f"{path} {_EARLIER}; that member could have modified it", BestPracticeWarning)
-            self._opened = book.envelopes, keys, public
-        return OpenTeam(raw, book, *self._opened[1:])
+                    raise _make_untrusted_key_error(path)
+                warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
+            self._opened = contents.envelopes, keys, public
+        return OpenTeam(raw, contents, *self._opened[1:])
 
-    def write(self, change: Callable[[OpenTeam], tuple[Book, T]], terms: Terms, *, rehearses: bool = False) -> Flow[T]:
+    def write(
+        self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms, *, rehearses: bool = False
+    ) -> Flow[T]:
         """Change the file in one step, while no other process does.
 
         Args:
@@ -118,23 +120,23 @@ class TeamAccess:
         """
         path = self.path
         if rehearses:
-            opened = yield from self._latest(path, terms)
-            yield Work(lambda: place.rehearse(path), terms.deadline)
+            opened = yield from self._read_for_write(path, terms)
+            yield Work(lambda: place.check_replace(path), terms.deadline)
             return change(opened)[1]
-        held = yield from self._locked(path, terms)
+        held = yield from self._acquire_write_lock(path, terms)
         try:
-            opened = yield from self._latest(path, terms)
+            opened = yield from self._read_for_write(path, terms)
             yield from self._remember(path, opened, terms)
-            book, result = change(opened)
-            if book is not opened.book:
-                if len(book.envelopes) > 1:  # two branches have each added a member
+            contents, result = change(opened)
+            if contents is not opened.book:
+                if len(contents.envelopes) > 1:  # two branches have each added a member
                     members = opened.members().values()
                     # Only a change of members may run the plugins that the file names.
                     if not any(needs_plugin(key) for line in members for key in line.publics):
-                        book = enveloped(book, opened.keys.values(), members)
-                yield Work(lambda: place.replace(path, opened.raw, encode(book)), terms.deadline)
+                        contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
+                yield Work(lambda: place.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
         finally:
-            once_ended(held.close)
+            run_after_abandoned_calls(held.close)
             self._writing.release()
         return result
 
@@ -151,19 +153,19 @@ class TeamAccess:
             CorruptError: neither has the team's keys.
         """
         path = self.path
-        held = yield from self._locked(path, terms)
+        held = yield from self._acquire_write_lock(path, terms)
         try:
             if committed is not None and not self.exists:
                 yield Work(lambda: place.replace(path, None, committed), terms.deadline)
             raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
-            book, earlier = _as_far_as_read(raw), _as_far_as_read(committed or b"")
+            contents, earlier = _decode_or_empty(raw), _decode_or_empty(committed or b"")
             identities = yield from self.identities(terms)
             try:
-                keys, public = _keys(book, identities)
+                keys, public = _decrypt_team_keys(contents, identities)
             except CorruptError:
-                book = book._replace(envelopes=earlier.envelopes)
+                contents = contents._replace(envelopes=earlier.envelopes)
                 try:
-                    keys, public = _keys(book, identities)
+                    keys, public = _decrypt_team_keys(contents, identities)
                 except CorruptError:
                     raise CorruptError(
                         f"no readable keys in {path} or in its last committed version",
@@ -171,36 +173,38 @@ class TeamAccess:
                         f"copy",
                         store=STORE,
                     ) from None
-            present = OpenTeam(raw, book, keys, public)
-            whole = {names: lines for names, lines in book.lines.items() if present.is_whole(lines)}
-            before = {names: lines for names, lines in earlier.lines.items() if present.is_whole(lines)}
-            unread = {number: raw for number, raw in book.damaged.items() if raw and not raw.startswith(b'{"keys"')}
-            about = {number: names_in(raw) for number, raw in unread.items()}
-            lost = ["/".join(each) for each in {*book.lines, *about.values()} - before.keys() - whole.keys() if each]
+            present = OpenTeam(raw, contents, keys, public)
+            whole = {names: lines for names, lines in contents.lines.items() if present.is_intact(lines)}
+            before = {names: lines for names, lines in earlier.lines.items() if present.is_intact(lines)}
+            unread = {number: raw for number, raw in contents.damaged.items() if raw and not raw.startswith(b'{"keys"')}
+            about = {number: parse_line_names(raw) for number, raw in unread.items()}
+            lost = [
+                "/".join(each) for each in {*contents.lines, *about.values()} - before.keys() - whole.keys() if each
+            ]
             back = before.keys() - whole.keys() - {*about.values()}
             lost += [f"line {number}" for number, names in about.items() if names is None][len(back) :]
-            mended = Book(book.envelopes, before | whole)
-            yield Work(lambda: place.replace(path, raw, encode(mended)), terms.deadline)
+            repaired = TeamFileContents(contents.envelopes, before | whole)
+            yield Work(lambda: place.replace(path, raw, encode_team_file(repaired)), terms.deadline)
         finally:
-            once_ended(held.close)
+            run_after_abandoned_calls(held.close)
             self._writing.release()
         self.forget()
         return lost
 
-    def create(self, book: Book, terms: Terms) -> Flow[None]:
+    def create(self, contents: TeamFileContents, terms: Terms) -> Flow[None]:
         """Make the file.
 
         Raises:
             ConflictError: there is one.
         """
         path = self.path
-        held = yield from self._locked(path, terms)
+        held = yield from self._acquire_write_lock(path, terms)
         try:
             # first: once there is a team, this is not done again
-            yield Work(lambda: place.have_merged(path), terms.deadline)
-            yield Work(lambda: place.replace(path, None, encode(book)), terms.deadline)
+            yield Work(lambda: place.configure_union_merge(path), terms.deadline)
+            yield Work(lambda: place.replace(path, None, encode_team_file(contents)), terms.deadline)
         finally:
-            once_ended(held.close)
+            run_after_abandoned_calls(held.close)
             self._writing.release()
 
     def remember(self, terms: Terms) -> Flow[None]:
@@ -221,7 +225,7 @@ class TeamAccess:
         file = self._settings.team_identity_file
         if file:
             found: Sequence[TeamIdentity] = yield Work(
-                lambda: read_team_identities(place.private_key(file), file, may_prompt=terms.interactive),
+                lambda: read_team_identities(place.read_private_key(file), file, may_prompt=terms.interactive),
                 terms.deadline,
             )
             return found
@@ -238,7 +242,7 @@ class TeamAccess:
             )
         return read_team_identities(key, f"the secret {IDENTITY} in the {store.name} store", may_prompt=False)
 
-    def own(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
+    def locate_record_key(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
         """Return the store and entry that hold the key for this user's records about the team's secrets.
 
         It is kept in the user's own store. In the team file it would be missing on another branch, and a rotation's
@@ -260,57 +264,57 @@ class TeamAccess:
     def close(self) -> None:
         """Forget the keys, and close the store that keeps the identity."""
         self.forget()
-        if self._keeper is not None:
-            self._keeper.close()
+        if self._key_store is not None:
+            self._key_store.close()
 
-    def _read_book(self, path: str, terms: Terms) -> Flow[tuple[bytes, Book]]:
+    def _read_contents(self, path: str, terms: Terms) -> Flow[tuple[bytes, TeamFileContents]]:
         """Read the file, and parse it if it has changed."""
         raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
         parsed = self._parsed
         if parsed is None or parsed[0] != raw:
-            parsed = self._parsed = raw, decode(raw)
+            parsed = self._parsed = raw, decode_team_file(raw)
         return parsed
 
-    def _locked(self, path: str, terms: Terms) -> Flow[ExitStack]:
+    def _acquire_write_lock(self, path: str, terms: Terms) -> Flow[ExitStack]:
         """Acquire the write lock: first within this process, where waiters are woken, then between processes."""
         yield self._writing.acquire(terms.deadline)
         try:
-            return (yield from place.locked(path, terms.deadline))
+            return (yield from place.acquire_lock(path, terms.deadline))
         except BaseException:
             self._writing.release()
             raise
 
-    def _latest(self, path: str, terms: Terms) -> Flow[OpenTeam]:
+    def _read_for_write(self, path: str, terms: Terms) -> Flow[OpenTeam]:
         """The file, opened to change it.
 
         Raises:
             ConflictError: a member has left since, and could read what is stored there.
         """
         opened = yield from self.read(terms)
-        if self._is_earlier(opened.keys):
+        if self._is_outdated(opened.keys):
             raise ConflictError(
-                f"{path} {_EARLIER}; that member could read anything you store in it",
+                f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
                 hint=f"get the current version with `git checkout BRANCH -- {FILE}`; to keep using this one, run `fw "
-                f"delete --internal {typed(_of_team(path))}`",
+                f"delete --internal {format_ref_arguments(_trusted_key_ref(path))}`",
                 store=STORE,
             )
         return opened
 
-    def _is_earlier(self, keys: Mapping[str, LockedBuffer]) -> bool:
+    def _is_outdated(self, keys: Mapping[str, LockedBuffer]) -> bool:
         """Whether the key that this user has seen last is not among these."""
-        return self._seen is not None and self._seen not in keys
+        return self._trusted_key is not None and self._trusted_key not in keys
 
     def _remember(self, path: str, opened: OpenTeam, terms: Terms) -> Flow[None]:
         present, *before = opened.keys
-        if self._settings.team_identity_file or self._seen == present:
+        if self._settings.team_identity_file or self._trusted_key == present:
             return  # a machine without a store of its own, or nothing new
         store = yield from self._store(terms)
         if before:
-            yield from store.set(_before(path), Secret(" ".join(before)), terms, PLAIN)
-        yield from store.set(_of_team(path), Secret(present), terms, PLAIN)
-        self._seen = present
+            yield from store.set(_previous_keys_ref(path), Secret(" ".join(before)), terms, PLAIN)
+        yield from store.set(_trusted_key_ref(path), Secret(present), terms, PLAIN)
+        self._trusted_key = present
 
-    def _recalled(self, ref: Ref, terms: Terms) -> Flow[str | None]:
+    def _recall(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """What this user's store remembers of the team."""
         if self._settings.team_identity_file:
             return None
@@ -319,24 +323,26 @@ class TeamAccess:
         return None if found is None else found.reveal()
 
     def _store(self, terms: Terms) -> Flow[Store]:
-        if self._keeper is None:
-            self._keeper = self._make_keeper()
-        return (yield from self._keeper.choose(terms))
+        if self._key_store is None:
+            self._key_store = self._make_key_store()
+        return (yield from self._key_store.choose(terms))
 
 
-def _as_far_as_read(raw: bytes) -> Book:
+def _decode_or_empty(raw: bytes) -> TeamFileContents:
     """The contents of a file, which may be empty or another one after a crash."""
     try:
-        return decode(raw)
+        return decode_team_file(raw)
     except CorruptError:
-        return Book((), {})
+        return TeamFileContents((), {})
 
 
-def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, LockedBuffer], str]:
+def _decrypt_team_keys(
+    contents: TeamFileContents, identities: Sequence[TeamIdentity]
+) -> tuple[Mapping[str, LockedBuffer], str]:
     """The team's keys, by name, the present one first; and the public key of the identity that opens them."""
     texts = []
     error: CorruptError | LockedError | UnavailableError | None = None
-    for envelope in book.envelopes:
+    for envelope in contents.envelopes:
         for identity in sorted(identities, key=lambda each: each.is_plugin):
             try:
                 text = identity.open(envelope)
@@ -347,9 +353,11 @@ def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, 
                 texts.append((text, identity.public))
                 break
     if not texts:
-        if book.damaged or not book.envelopes:
-            where = f"line {min(book.damaged)} of {FILE} is damaged" if book.damaged else f"{FILE} contains no keys"
-            error = error or damage(where)
+        if contents.damaged or not contents.envelopes:
+            where = (
+                f"line {min(contents.damaged)} of {FILE} is damaged" if contents.damaged else f"{FILE} contains no keys"
+            )
+            error = error or make_damage_error(where)
         if error is not None:
             raise error
         device = ", or your key's device is not connected" if any(each.is_plugin for each in identities) else ""
@@ -358,7 +366,7 @@ def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, 
             hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`",
             store=STORE,
         )
-    found = sorted(((unenclosed(text), public) for text, public in texts), key=lambda each: len(each[0]))
+    found = sorted(((decode_keys(text), public) for text, public in texts), key=lambda each: len(each[0]))
     if any(not keys.keys() <= found[-1][0].keys() for keys, _ in found):
         raise CorruptError(
             f"{FILE} contains two conflicting team keys",
@@ -369,19 +377,20 @@ def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, 
     return found[-1]
 
 
-def _of_team(path: str) -> Ref:
+def _trusted_key_ref(path: str) -> Ref:
     return Ref(TEAM, path.encode(errors="backslashreplace").decode())
 
 
-def _before(path: str) -> Ref:
-    """Names the keys that the team had before the one in the entry `_of_team`."""
-    ref = _of_team(path)
+def _previous_keys_ref(path: str) -> Ref:
+    """Names the keys that the team had before the one in the entry `_trusted_key_ref`."""
+    ref = _trusted_key_ref(path)
     return Ref(TEAM, f"{ref.name} before")
 
 
-def _strange_key(path: str) -> AuthenticationError:
+def _make_untrusted_key_error(path: str) -> AuthenticationError:
     return AuthenticationError(
         "the team key is not derived from the one you used before, so the team file may have been replaced",
-        hint=f"check with your teammates; to trust the new file, run `fw delete --internal {typed(_of_team(path))}`",
+        hint="check with your teammates; to trust the new file, run `fw delete --internal "
+        f"{format_ref_arguments(_trusted_key_ref(path))}`",
         store=STORE,
     )

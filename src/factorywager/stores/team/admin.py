@@ -13,14 +13,14 @@ from ...model.named_tuple import NamedTuple
 from ...model.suggestions import suggest_name
 from ..store import Terms
 from .access import TeamAccess
-from .file import FILE, STORE, Book, Names, TeamLine, join_keys, name_of, new_key, seal
-from .identity import check_public_keys, new
-from .opened import OpenTeam, enveloped, value_of
+from .file import FILE, STORE, LineNames, TeamFileContents, TeamLine, compute_key_id, encrypt_line, join_keys, new_key
+from .identity import check_public_keys, generate_identity
+from .opened import OpenTeam, decrypt_value, encrypt_keys_to_members
 
 T = TypeVar("T")
 
 
-class Team(NamedTuple):
+class TeamStatus(NamedTuple):
     """The state of a team.
 
     Attributes:
@@ -46,14 +46,14 @@ class TeamAdmin:
     """Administrative operations on a team.
 
     Args:
-        rehearses: do a dry run: raise the same errors, but change nothing.
+        dry_run: do a dry run: raise the same errors, but change nothing.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, access: TeamAccess, *, rehearses: bool = False) -> None:
+    def __init__(self, access: TeamAccess, *, dry_run: bool = False) -> None:
         self._access = access
-        self._rehearses = rehearses
+        self._dry_run = dry_run
 
     @property
     def path(self) -> str:
@@ -69,9 +69,9 @@ class TeamAdmin:
             ``None`` if a dry run would have made one.
         """
         try:
-            public = (yield from self._access.identities(terms, None if self._rehearses else new))[0].public
+            public = (yield from self._access.identities(terms, None if self._dry_run else generate_identity))[0].public
         except NotFoundError:
-            if self._rehearses:
+            if self._dry_run:
                 return None
             raise
         if not public:
@@ -96,17 +96,17 @@ class TeamAdmin:
                 store=STORE,
             )
         public = yield from self.key(terms)
-        if self._rehearses or public is None:
+        if self._dry_run or public is None:
             return
         key = new_key()
-        opened = OpenTeam(b"", Book((), {}), {name_of(key): key}, public)
-        line = opened.replacing(TeamLine((name,), by=name, public=public))
-        yield from self._access.create(enveloped(opened.book.replacing([line]), [key], [line]), terms)
+        opened = OpenTeam(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public)
+        line = opened.build_replacement(TeamLine((name,), by=name, public=public))
+        yield from self._access.create(encrypt_keys_to_members(opened.book.with_lines([line]), [key], [line]), terms)
         yield from self._access.remember(terms)
 
-    def status(self, terms: Terms) -> Flow[Team]:
+    def status(self, terms: Terms) -> Flow[TeamStatus]:
         """The members of the team, and the entries that need attention."""
-        return _described(self._access.path, (yield from self._access.read(terms)))
+        return _build_status(self._access.path, (yield from self._access.read(terms)))
 
     def add(self, name: str, public: str, terms: Terms) -> Flow[None]:
         """Add a member, who can read everything from now on.
@@ -120,7 +120,7 @@ class TeamAdmin:
         """
         publics = check_public_keys(public).splitlines()
 
-        def change(opened: OpenTeam) -> tuple[Book, None]:
+        def change(opened: OpenTeam) -> tuple[TeamFileContents, None]:
             members = opened.members()
             if name in members:
                 raise ConflictError(
@@ -133,8 +133,10 @@ class TeamAdmin:
                 raise ConflictError(
                     f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
                 )
-            line = opened.replacing(TeamLine((name,), public=join_keys(publics)))
-            return enveloped(_recorded(opened.book, line), opened.keys.values(), [*members.values(), line]), None
+            line = opened.build_replacement(TeamLine((name,), public=join_keys(publics)))
+            return encrypt_keys_to_members(
+                _record_member(opened.book, line), opened.keys.values(), [*members.values(), line]
+            ), None
 
         yield from self._change(change, terms)
 
@@ -146,7 +148,7 @@ class TeamAdmin:
             ArgumentValueError: it is the last one, or the member who asks.
         """
 
-        def change(opened: OpenTeam) -> tuple[Book, None]:
+        def change(opened: OpenTeam) -> tuple[TeamFileContents, None]:
             members = opened.members()
             if members.pop(name, None) is None:
                 near = suggest_name(name, members)
@@ -158,13 +160,13 @@ class TeamAdmin:
                     hint="add another member first",
                     store=STORE,
                 )
-            if name == opened.me():  # whoever generates the new key could keep it
+            if name == opened.find_own_name():  # whoever generates the new key could keep it
                 raise ArgumentValueError(
                     "you cannot remove yourself, because you would generate the new team key and so still know it",
                     hint=f"ask another member to run `fw team remove {name}`",
                     store=STORE,
                 )
-            return _rekeyed(opened, name), None
+            return _rekey(opened, name), None
 
         yield from self._change(change, terms)
 
@@ -180,23 +182,23 @@ class TeamAdmin:
                 hint="run `fw team init NAME` to create a team",
                 store=STORE,
             )
-        if self._rehearses:
+        if self._dry_run:
             if not self._access.exists:
                 return []
             try:
-                return (yield from self._access.read(terms)).damage()
+                return (yield from self._access.read(terms)).list_damage()
             except CorruptError as error:  # of the keys, without which nothing else can be looked at
                 return [error.message]
         return (yield from self._access.repair(committed, terms))
 
-    def written_by(self, ref: Ref, name: str, terms: Terms) -> Flow[Secret]:
+    def read_value_by_member(self, ref: Ref, name: str, terms: Terms) -> Flow[Secret]:
         """The value that one member wrote, of an entry that several have changed without knowing of each other.
 
         Raises:
             NotFoundError: that member wrote none of its values.
         """
         opened = yield from self._access.read(terms)
-        lines = [line for line in opened.standing(ref) if line.by == name and not line.gone]
+        lines = [line for line in opened.current_lines(ref) if line.by == name and not line.gone]
         if not lines:
             raise NotFoundError(
                 f"{name} has not written a value for this secret",
@@ -205,48 +207,50 @@ class TeamAdmin:
                 service=ref.service,
                 name=ref.name,
             )
-        return value_of(opened, max(lines, key=lambda each: each.at))
+        return decrypt_value(opened, max(lines, key=lambda each: each.at))
 
-    def _change(self, change: Callable[[OpenTeam], tuple[Book, T]], terms: Terms) -> Flow[T]:
-        result = yield from self._access.write(change, terms, rehearses=self._rehearses)
-        if not self._rehearses:
+    def _change(self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms) -> Flow[T]:
+        result = yield from self._access.write(change, terms, rehearses=self._dry_run)
+        if not self._dry_run:
             yield from self._access.remember(terms)
         return result
 
 
-def _rekeyed(opened: OpenTeam, leaving: str) -> Book:
+def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
     """Everything under a new key, which the member who leaves does not get.
 
     Lines that other branches have sealed under the keys before can still be read, so the new key's envelope has those.
     """
     public = opened.members()[leaving].public
-    book = _recorded(opened.book, opened.replacing(TeamLine((leaving,), public=public, gone=True)))
+    contents = _record_member(opened.book, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))
     after = new_key()
-    keys = {name_of(after): after, **opened.keys}
+    keys = {compute_key_id(after): after, **opened.keys}
     lines = {}
-    for names, several in book.lines.items():
-        lines[names] = tuple(_resealed(opened, line, after) if opened.is_sure(line) else line for line in several)
+    for names, several in contents.lines.items():
+        lines[names] = tuple(
+            _reencrypt(opened, line, after) if opened.uses_current_key(line) else line for line in several
+        )
     members = [line for name, line in opened.members().items() if name != leaving]
-    return enveloped(Book((), lines), keys.values(), members)
+    return encrypt_keys_to_members(TeamFileContents((), lines), keys.values(), members)
 
 
-def _recorded(book: Book, line: TeamLine) -> Book:
+def _record_member(contents: TeamFileContents, line: TeamLine) -> TeamFileContents:
     """Return the contents with a member's new line, keeping the removals of keys that the member has lost."""
-    lost = [each for each in book.lines.get(line.names, ()) if each.gone and {*each.publics} - {*line.publics}]
-    return book._replace(lines={**book.lines, line.names: (line, *lost)})
+    lost = [each for each in contents.lines.get(line.names, ()) if each.gone and {*each.publics} - {*line.publics}]
+    return contents._replace(lines={**contents.lines, line.names: (line, *lost)})
 
 
-def _resealed(opened: OpenTeam, line: TeamLine, key: LockedBuffer) -> TeamLine:
-    value = opened.unsealed(line)
+def _reencrypt(opened: OpenTeam, line: TeamLine, key: LockedBuffer) -> TeamLine:
+    value = opened.decrypt(line)
     try:
-        return seal(line, value.view, key)
+        return encrypt_line(line, value.view, key)
     finally:
         value.wipe()
 
 
-def _described(path: str, opened: OpenTeam) -> Team:
+def _build_status(path: str, opened: OpenTeam) -> TeamStatus:
     members = sorted(opened.members(all_of_them=False).values())
-    people = {names: _standing(opened, names) for names in opened.book.lines if len(names) == 1}
+    people = {names: _list_current_lines(opened, names) for names in opened.book.lines if len(names) == 1}
     former = [line for lines in people.values() for line in lines if line.gone]
     known = {key for line in members for key in line.publics}
     # whoever came back with a new key may have lost the former one
@@ -254,18 +258,18 @@ def _described(path: str, opened: OpenTeam) -> Team:
     left = max((line.at for line in ended if not (line.publics and known.issuperset(line.publics))), default="")
     exposed, conflicts = [], []
     for names in sorted(names for names in opened.book.lines if len(names) == 2):
-        lines = [line for line in _standing(opened, names) if not line.gone]
-        is_sure = all(map(opened.is_sure, lines))
+        lines = [line for line in _list_current_lines(opened, names) if not line.gone]
+        is_sure = all(map(opened.uses_current_key, lines))
         if len(lines) > 1 or not is_sure:
             conflicts.append((Ref(*names), sorted({line.by for line in lines})))
         if not is_sure or any(line.at <= left for line in lines):
             exposed.append(Ref(*names))
-    return Team(path, opened.me(), members, former, exposed, conflicts, opened.damage())
+    return TeamStatus(path, opened.find_own_name(), members, former, exposed, conflicts, opened.list_damage())
 
 
-def _standing(opened: OpenTeam, names: Names) -> Sequence[TeamLine]:
-    """The lines that count; none if one is damaged, which `OpenTeam.damage` reports."""
+def _list_current_lines(opened: OpenTeam, names: LineNames) -> Sequence[TeamLine]:
+    """The lines that count; none if one is damaged, which `OpenTeam.list_damage` reports."""
     try:
-        return opened.standing(names)
+        return opened.current_lines(names)
     except CorruptError:
         return ()

@@ -34,27 +34,32 @@ from ...model.stored_format import StoredFormat
 
 STORE: Final = "team"  # as `--store` and errors spell it
 FILE: Final = "factorywager.team"
-LONGEST: Final = 64 << 20  # bytes of a file
+MAX_FILE_SIZE: Final = 64 << 20  # bytes of a file
 
-_HEAD: Final = "factorywager-team"
+_FORMAT_KEY: Final = "factorywager-team"
 _FORMAT: Final = StoredFormat(FILE, 1)
-_MARKS: Final = (b"<<<<<<<", b"=======", b">>>>>>>", b"|||||||")  # git's, where two branches changed the same lines
+_CONFLICT_MARKERS: Final = (
+    b"<<<<<<<",
+    b"=======",
+    b">>>>>>>",
+    b"|||||||",
+)  # git's, where two branches changed the same lines
 
 _KEY_BYTES: Final = 32
 _NONCE_BYTES: Final = 12
 _TAG_BYTES: Final = 16
 _BLOCK: Final = 32  # bytes; a value's length is hidden up to the next multiple
 _END: Final = 0x80  # ISO/IEC 7816-4: ends the value, and zeros fill the block
-_REMEMBERED: Final = 12  # predecessors per line: a branch can change an entry this often and still merge
+_MAX_REPLACED: Final = 12  # predecessors per line: a branch can change an entry this often and still merge
 
 _TEXT: Final = rb'("(?:[^"\\\\]|\\\\.)*")'
-_NAMED: Final = re.compile(rb'\{"(?:member":%b|service":%b,"name":%b),' % (_TEXT, _TEXT, _TEXT))
+_LINE_NAMES: Final = re.compile(rb'\{"(?:member":%b|service":%b,"name":%b),' % (_TEXT, _TEXT, _TEXT))
 
 # Releases before 1.4.0 encrypt to just the first key of a list that starts with an SSH key, and reject any other list.
 # So such a list starts with this line.  1.4.0 takes it for a key; as it was made from words, nobody has a private one.
-_SEVERAL: Final = "age1severalkeysqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqyd4cc6\n"
+_MULTI_KEY_MARKER: Final = "age1severalkeysqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqyd4cc6\n"
 
-Names: TypeAlias = tuple[str, ...]  # a member's name alone, or service and name of an entry
+LineNames: TypeAlias = tuple[str, ...]  # a member's name alone, or service and name of an entry
 
 
 class TeamLine(NamedTuple):
@@ -74,7 +79,7 @@ class TeamLine(NamedTuple):
         sealed: the nonce and the AES-256-GCM ciphertext of the padded value; AAD: all fields above.
     """
 
-    names: Names
+    names: LineNames
     by: str = ""
     at: str = ""
     made: str = ""
@@ -89,10 +94,10 @@ class TeamLine(NamedTuple):
     @property
     def publics(self) -> list[str]:
         """The public keys of a member."""
-        return (self.public or "").removeprefix(_SEVERAL).splitlines()
+        return (self.public or "").removeprefix(_MULTI_KEY_MARKER).splitlines()
 
 
-class Book(NamedTuple):
+class TeamFileContents(NamedTuple):
     """The parsed contents of a team file, still encrypted.
 
     Attributes:
@@ -102,10 +107,10 @@ class Book(NamedTuple):
     """
 
     envelopes: tuple[bytes, ...]
-    lines: Mapping[Names, Sequence[TeamLine]]
+    lines: Mapping[LineNames, Sequence[TeamLine]]
     damaged: Mapping[int, bytes] = {}
 
-    def standing(self, names: Names, key: str) -> list[TeamLine]:
+    def current_lines(self, names: LineNames, key: str) -> list[TeamLine]:
         """The lines of a member or an entry that no other has replaced; more than one is a conflict.
 
         Args:
@@ -120,48 +125,52 @@ class Book(NamedTuple):
         for line in sorted(lines, key=lambda each: each.key != key):
             if line.identity not in replaced[True] and (line.key == key or line.identity not in replaced[False]):
                 found.setdefault(line.identity, line)
-        standing = [line for line in found.values() if not line.gone]
+        current = [line for line in found.values() if not line.gone]
         removed = [line for line in found.values() if line.gone and line.key == key]
         # a member who has left stays out, whatever another branch has; an entry that another branch has changed is
         # still needed
-        return removed if removed and (len(names) == 1 or not standing) else standing
+        return removed if removed and (len(names) == 1 or not current) else current
 
-    def replacing(self, lines: Sequence[TeamLine]) -> Book:
+    def with_lines(self, lines: Sequence[TeamLine]) -> TeamFileContents:
         """Return a copy in which these lines replace all others with the same names, or ``self`` if there are none."""
         return self if not lines else self._replace(lines={**self.lines, **{line.names: (line,) for line in lines}})
 
 
 def join_keys(publics: Sequence[str]) -> str:
     """A member's public keys as `TeamLine.public`, in a form of which no release uses only a part."""
-    return (_SEVERAL if len(publics) > 1 and publics[0].startswith("ssh-") else "") + "\n".join(publics)
+    return (_MULTI_KEY_MARKER if len(publics) > 1 and publics[0].startswith("ssh-") else "") + "\n".join(publics)
 
 
-def following(before: Iterable[TeamLine], line: TeamLine) -> TeamLine:
+def link_to_predecessors(before: Iterable[TeamLine], line: TeamLine) -> TeamLine:
     """Give a line a new ID, and list the IDs of the lines that it replaces."""
     earlier = [identity for each in before for identity in (each.identity, *each.replaces)]
-    return line._replace(identity=os.urandom(6).hex(), replaces=tuple(dict.fromkeys(earlier))[:_REMEMBERED])
+    return line._replace(identity=os.urandom(6).hex(), replaces=tuple(dict.fromkeys(earlier))[:_MAX_REPLACED])
 
 
 # --- text ---------------------------------------------------------------------------------------
 
 
-def encode(book: Book) -> bytes:
+def encode_team_file(contents: TeamFileContents) -> bytes:
     """The file's contents."""
-    rows: list[Mapping[str, Any]] = [{_HEAD: _FORMAT.number}]
-    rows += [{"keys": b64encode(envelope).decode(), "check": _check(envelope)} for envelope in book.envelopes]
-    for names in sorted(book.lines, key=lambda names: (len(names), names)):
-        rows += [{**_said(line), "sealed": b64encode(line.sealed).decode()} for line in book.lines[names]]
-    return b"".join(row + b"\n" for row in (*map(_json, rows), *filter(None, book.damaged.values())))
+    rows: list[Mapping[str, Any]] = [{_FORMAT_KEY: _FORMAT.number}]
+    rows += [
+        {"keys": b64encode(envelope).decode(), "check": _compute_checksum(envelope)} for envelope in contents.envelopes
+    ]
+    for names in sorted(contents.lines, key=lambda names: (len(names), names)):
+        rows += [
+            {**_build_plain_fields(line), "sealed": b64encode(line.sealed).decode()} for line in contents.lines[names]
+        ]
+    return b"".join(row + b"\n" for row in (*map(_encode_json, rows), *filter(None, contents.damaged.values())))
 
 
-def _check(envelope: bytes) -> str:
+def _compute_checksum(envelope: bytes) -> str:
     """Tells a damaged envelope from one for other people."""
     from hashlib import sha256
 
     return sha256(envelope).hexdigest()[:16]
 
 
-def decode(raw: bytes) -> Book:
+def decode_team_file(raw: bytes) -> TeamFileContents:
     """Read the contents of a file.
 
     Raises:
@@ -169,44 +178,44 @@ def decode(raw: bytes) -> Book:
         UnavailableError: a later version wrote it.
     """
     envelopes: dict[bytes, None] = {}
-    lines: dict[Names, dict[TeamLine, None]] = {}
+    lines: dict[LineNames, dict[TeamLine, None]] = {}
     damaged: dict[int, bytes] = {}
     version = None
     for number, row in enumerate(raw.splitlines(), 1):
-        if not row or row.startswith(_MARKS):
+        if not row or row.startswith(_CONFLICT_MARKERS):
             continue
         try:
-            said: dict[str, Any] = json.loads(row)
-            if _HEAD in said:
-                version = _FORMAT.checked(said[_HEAD], STORE)
-            elif "keys" in said:
-                envelope = b64decode(said["keys"], validate=True)
-                if said.get("check") not in (None, _check(envelope)):
+            fields: dict[str, Any] = json.loads(row)
+            if _FORMAT_KEY in fields:
+                version = _FORMAT.check_version(fields[_FORMAT_KEY], STORE)
+            elif "keys" in fields:
+                envelope = b64decode(fields["keys"], validate=True)
+                if fields.get("check") not in (None, _compute_checksum(envelope)):
                     raise ValueError
                 envelopes[envelope] = None
             else:
-                line = _line(said)
+                line = _parse_line(fields)
                 lines.setdefault(line.names, {})[line] = None
         except (ValueError, TypeError, KeyError, AttributeError, RecursionError, CorruptError):
             damaged[number] = row
     if version is None:
         if not (envelopes or lines):
-            raise damage(f"{FILE} is not a valid team file")
+            raise make_damage_error(f"{FILE} is not a valid team file")
         first = min(damaged, default=1)
         damaged[first] = b""  # what is written has this line anew
-    return Book(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
+    return TeamFileContents(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
 
 
-def names_in(raw: bytes) -> Names | None:
+def parse_line_names(raw: bytes) -> LineNames | None:
     """The subject of a damaged line, if it can still be read."""
-    found = _NAMED.search(raw)
+    found = _LINE_NAMES.search(raw)
     try:
         return None if found is None else tuple(json.loads(each) for each in found.groups() if each is not None)
     except ValueError:
         return None
 
 
-def damage(message: str) -> CorruptError:
+def make_damage_error(message: str) -> CorruptError:
     """The error for something in the file that cannot be read."""
     hint = (
         f"run `fw team repair` to restore it from the last git commit, or look for an older version with `git log "
@@ -215,28 +224,28 @@ def damage(message: str) -> CorruptError:
     return CorruptError(message, hint=hint, store=STORE)
 
 
-def _said(line: TeamLine) -> dict[str, Any]:
+def _build_plain_fields(line: TeamLine) -> dict[str, Any]:
     """The plain part of a line, which its value is bound to."""
-    said: dict[str, Any] = (
+    fields: dict[str, Any] = (
         {"member": line.names[0]} if len(line.names) == 1 else dict(zip(Ref._fields, line.names, strict=True))
     )
-    said |= {"by": line.by, "at": line.at, "made": line.made}
-    said |= {word: value for word in ("expires", "public", "gone") if (value := getattr(line, word))}
-    return said | {"identity": line.identity, "replaces": list(line.replaces), "key": line.key}
+    fields |= {"by": line.by, "at": line.at, "made": line.made}
+    fields |= {word: value for word in ("expires", "public", "gone") if (value := getattr(line, word))}
+    return fields | {"identity": line.identity, "replaces": list(line.replaces), "key": line.key}
 
 
-def _line(said: dict[str, Any]) -> TeamLine:
-    sealed, replaces = b64decode(said.pop("sealed"), validate=True), said.pop("replaces")
-    names = (said.pop("member"),) if "member" in said else Ref.of(said.pop("service"), said.pop("name"))
-    line = TeamLine(tuple(names), **said, replaces=tuple(replaces), sealed=sealed)
+def _parse_line(fields: dict[str, Any]) -> TeamLine:
+    sealed, replaces = b64decode(fields.pop("sealed"), validate=True), fields.pop("replaces")
+    names = (fields.pop("member"),) if "member" in fields else Ref.of(fields.pop("service"), fields.pop("name"))
+    line = TeamLine(tuple(names), **fields, replaces=tuple(replaces), sealed=sealed)
     texts = (*line.names, line.by, line.at, line.made, line.identity, line.key, *line.replaces)
     if not all(isinstance(text, str) for text in (*texts, line.expires or "", line.public or "")):
         raise ValueError
     return line
 
 
-def _json(said: Mapping[str, Any]) -> bytes:
-    return json.dumps(said, ensure_ascii=False, separators=(",", ":")).encode()
+def _encode_json(fields: Mapping[str, Any]) -> bytes:
+    return json.dumps(fields, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 # --- keys ---------------------------------------------------------------------------------------
@@ -249,20 +258,20 @@ def new_key() -> LockedBuffer:
     return key
 
 
-def name_of(key: LockedBuffer) -> str:
+def compute_key_id(key: LockedBuffer) -> str:
     """The name of a key in lines: no one else can make another key of the same name."""
     from hashlib import sha256
 
     return sha256(b"factorywager team key\0" + key.view).hexdigest()[:32]
 
 
-def enclosed(keys: Iterable[LockedBuffer]) -> bytes:
+def encode_keys(keys: Iterable[LockedBuffer]) -> bytes:
     """The text that is encrypted to the members: the present key, then those before it, each as a line of hexadecimal
     digits."""
     return b"".join(key.view.hex().encode() + b"\n" for key in keys)
 
 
-def unenclosed(text: bytes) -> dict[str, LockedBuffer]:
+def decode_keys(text: bytes) -> dict[str, LockedBuffer]:
     """The keys by name, the present one first.
 
     Raises:
@@ -273,30 +282,32 @@ def unenclosed(text: bytes) -> dict[str, LockedBuffer]:
         for row in text.split():
             key = LockedBuffer(_KEY_BYTES)
             key.view[:] = bytes.fromhex(row.decode())
-            found[name_of(key)] = key
+            found[compute_key_id(key)] = key
     except ValueError:
         found.clear()
     if not found:
-        raise damage(f"the keys in {FILE} are damaged")
+        raise make_damage_error(f"the keys in {FILE} are damaged")
     return found
 
 
-def seal(line: TeamLine, value: memoryview, key: LockedBuffer) -> TeamLine:
+def encrypt_line(line: TeamLine, value: memoryview, key: LockedBuffer) -> TeamLine:
     """The line with its value, under this key."""
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-    line = line._replace(key=name_of(key))
+    line = line._replace(key=compute_key_id(key))
     nonce = os.urandom(_NONCE_BYTES)
     padded = LockedBuffer((len(value) // _BLOCK + 1) * _BLOCK)
     try:
         padded.view[: len(value)] = value
         padded.view[len(value)] = _END
-        return line._replace(sealed=nonce + AESGCM(key.view).encrypt(nonce, padded.view, _json(_said(line))))
+        return line._replace(
+            sealed=nonce + AESGCM(key.view).encrypt(nonce, padded.view, _encode_json(_build_plain_fields(line)))
+        )
     finally:
         padded.wipe()
 
 
-def unseal(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
+def decrypt_line(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
     """The value, in locked memory.
 
     Args:
@@ -313,14 +324,14 @@ def unseal(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
     try:
         if key is None:
             raise InvalidTag
-        AESGCM(key.view).decrypt_into(nonce, rest, _json(_said(line)), value.view)
+        AESGCM(key.view).decrypt_into(nonce, rest, _encode_json(_build_plain_fields(line)), value.view)
         end = len(value.view) - 1
         while not value.view[end]:
             end -= 1
         value.shrink(end)
     except (InvalidTag, ValueError, IndexError):
         value.wipe()
-        error = damage("the line in the team file is damaged or was not written by a member")
+        error = make_damage_error("the line in the team file is damaged or was not written by a member")
         error.service, error.name = line.names if len(line.names) == 2 else (None, line.names[0])
         raise error from None
     return value

@@ -24,14 +24,14 @@ from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...model.ref import TEAM
 from ..provider import KeyPrompt
-from .file import FILE, STORE, damage
+from .file import FILE, STORE, make_damage_error
 
 if TYPE_CHECKING:
     from ...formats.age.plugins import PluginIdentity, PluginRecipient
     from ...transports.age_plugin import AgePlugin
 
 IDENTITY: Final = Ref(TEAM, "identity")  # where the user's own store keeps it
-MOST_RSA_BITS: Final = 4096  # rage's limit
+MAX_RSA_BITS: Final = 4096  # rage's limit
 
 
 class TeamIdentity(NamedTuple):
@@ -54,19 +54,19 @@ class TeamIdentity(NamedTuple):
         """
         if self.is_plugin:
             return _open_with_plugin(envelope, self.load())
-        age = _age()
+        age = _import_pyrage()
         try:
             opened: bytes = age.decrypt(envelope, [self.load()])
         except age.DecryptError as error:
             if "matching" in str(error):  # rage's `DecryptError::NoMatchingKeys`; pyrage has one class for all
                 return None
-            raise damage(f"the keys in {FILE} are damaged") from None
+            raise make_damage_error(f"the keys in {FILE} are damaged") from None
         return opened
 
 
-def new() -> Secret:
+def generate_identity() -> Secret:
     """A new age key, as text."""
-    return Secret(str(_age().x25519.Identity.generate()))
+    return Secret(str(_import_pyrage().x25519.Identity.generate()))
 
 
 def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequence[TeamIdentity]:
@@ -79,10 +79,12 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
     Raises:
         AuthenticationError: there is no usable key, or its passphrase is wrong or cannot be asked for.
     """
-    age = _age()
+    age = _import_pyrage()
     with key.lease() as view:
         raw = bytes(view)
-    with suppress(age.IdentityError, ValueError):  # a key from `new`, for which `get` need not load the reader
+    with suppress(
+        age.IdentityError, ValueError
+    ):  # a key from `generate_identity`, for which `get` need not load the reader
         private = age.x25519.Identity.from_str(raw.decode().strip())
         return [TeamIdentity(str(private.to_public()), lambda: private)]
     from ...formats.age.identities import SshIdentity, read_identities
@@ -123,7 +125,7 @@ def check_public_keys(text: str, where: str = "the member's key") -> str:
     """
     from ...formats.age.recipients import read_recipients
 
-    return "\n".join(map(str, read_recipients(text, where, most_rsa_bits=MOST_RSA_BITS)))
+    return "\n".join(map(str, read_recipients(text, where, most_rsa_bits=MAX_RSA_BITS)))
 
 
 def needs_plugin(public: str) -> bool:
@@ -131,14 +133,14 @@ def needs_plugin(public: str) -> bool:
     return public.startswith("age1") and "1" in public[4:]  # the rest of a native key has no such digit
 
 
-def enclose(text: bytes, publics: Mapping[str, str]) -> bytes:
+def encrypt_envelope(text: bytes, publics: Mapping[str, str]) -> bytes:
     """Encrypt to these public keys, each given with the name of its member.
 
     Raises:
         UnavailableError: a key's plugin is not installed, or fails.
     """
     if not any(map(needs_plugin, publics)):
-        sealed: bytes = _age().encrypt(text, [_recipient(public) for public in publics])
+        sealed: bytes = _import_pyrage().encrypt(text, [_parse_age_recipient(public) for public in publics])
         return sealed
     from ...formats.age.file import encrypt
     from ...formats.age.keys import Recipient
@@ -147,7 +149,7 @@ def enclose(text: bytes, publics: Mapping[str, str]) -> bytes:
 
     recipients: list[Recipient] = []
     for public, member in publics.items():
-        key = parse_recipient(public, MOST_RSA_BITS)
+        key = parse_recipient(public, MAX_RSA_BITS)
         if not isinstance(key, PluginRecipient):
             recipients.append(key)
             continue
@@ -177,15 +179,15 @@ def _open_with_plugin(envelope: bytes, plugin: AgePlugin) -> bytes | None:
     try:
         return decrypt(envelope, [plugin])
     except CorruptError:
-        raise damage(f"the keys in {FILE} are damaged") from None
+        raise make_damage_error(f"the keys in {FILE} are damaged") from None
     except AuthenticationError as error:
         if error.hint is not None:  # a wrong PIN, as opposed to another member's key
             raise
         return None
 
 
-def _recipient(public: str) -> Any:
-    age = _age()
+def _parse_age_recipient(public: str) -> Any:
+    age = _import_pyrage()
     kind = age.ssh if public.startswith("ssh-") else age.x25519
     try:
         return kind.Recipient.from_str(public)
@@ -195,11 +197,13 @@ def _recipient(public: str) -> Any:
         ) from None
 
 
-def _age() -> Any:
+def _import_pyrage() -> Any:
     try:
         import pyrage
     except ImportError:
-        from ...model.installation import with_extra
+        from ...model.installation import format_extra_hint
 
-        raise UnavailableError("team sharing requires the `team` extra", hint=with_extra("team"), store=STORE) from None
+        raise UnavailableError(
+            "team sharing requires the `team` extra", hint=format_extra_hint("team"), store=STORE
+        ) from None
     return pyrage

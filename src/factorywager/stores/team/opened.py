@@ -11,8 +11,19 @@ from ...errors import AccessDeniedError, CorruptError
 from ...model import Secret
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
-from .file import FILE, STORE, Book, Names, TeamLine, damage, enclosed, following, seal, unseal
-from .identity import enclose
+from .file import (
+    FILE,
+    STORE,
+    LineNames,
+    TeamFileContents,
+    TeamLine,
+    decrypt_line,
+    encode_keys,
+    encrypt_line,
+    link_to_predecessors,
+    make_damage_error,
+)
+from .identity import encrypt_envelope
 
 _NOTHING: Final = memoryview(b"")
 
@@ -28,7 +39,7 @@ class OpenTeam(NamedTuple):
     """
 
     raw: bytes
-    book: Book
+    book: TeamFileContents
     keys: Mapping[str, LockedBuffer]
     public: str
 
@@ -37,17 +48,17 @@ class OpenTeam(NamedTuple):
         """The team's present key."""
         return next(iter(self.keys.values()))
 
-    def standing(self, names: Names) -> list[TeamLine]:
-        """The lines that count for a member or an entry; see `Book.standing`.
+    def current_lines(self, names: LineNames) -> list[TeamLine]:
+        """The lines that count for a member or an entry; see `TeamFileContents.current_lines`.
 
         Raises:
             CorruptError: one is damaged, or from an outsider.
         """
         for line in self.book.lines.get(names, ()):
-            self.unsealed(line).wipe()  # also one that only records a removal, or what it replaces
-        return self.book.standing(names, next(iter(self.keys)))
+            self.decrypt(line).wipe()  # also one that only records a removal, or what it replaces
+        return self.book.current_lines(names, next(iter(self.keys)))
 
-    def unsealed(self, line: TeamLine) -> LockedBuffer:
+    def decrypt(self, line: TeamLine) -> LockedBuffer:
         """The value of a line.
 
         Raises:
@@ -61,18 +72,18 @@ class OpenTeam(NamedTuple):
                 hint="ask a member to add you with `fw team add`",
                 store=STORE,
             )
-        return unseal(line, self.keys.get(line.key))
+        return decrypt_line(line, self.keys.get(line.key))
 
-    def is_whole(self, lines: Iterable[TeamLine]) -> bool:
+    def is_intact(self, lines: Iterable[TeamLine]) -> bool:
         """Whether all of these lines can be read."""
         try:
             for line in lines:
-                self.unsealed(line).wipe()
+                self.decrypt(line).wipe()
         except CorruptError:
             return False
         return True
 
-    def is_sure(self, line: TeamLine) -> bool:
+    def uses_current_key(self, line: TeamLine) -> bool:
         """Return whether a line is encrypted with the current key, so that no removed member can have
         written it since.
         """
@@ -86,52 +97,58 @@ class OpenTeam(NamedTuple):
                 keys are encrypted anew.
         """
         if all_of_them and self.book.damaged:
-            raise damage(f"line {min(self.book.damaged)} of {FILE} is damaged")
+            raise make_damage_error(f"line {min(self.book.damaged)} of {FILE} is damaged")
         found = {}
         for names in self.book.lines:
             if len(names) == 1:
                 with nullcontext() if all_of_them else suppress(CorruptError):
-                    lines = [line for line in self.standing(names) if not line.gone and self.is_sure(line)]
+                    lines = [
+                        line for line in self.current_lines(names) if not line.gone and self.uses_current_key(line)
+                    ]
                     found.update({line.names[0]: line for line in lines})
         return found
 
-    def me(self) -> str:
+    def find_own_name(self) -> str:
         """The name of the member who has opened it."""
         members = self.members(all_of_them=False)
         return next((name for name, line in members.items() if self.public in line.publics), "?")
 
-    def damage(self) -> list[str]:
+    def list_damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
         found = [f"line {number} of {FILE} is damaged" for number in self.book.damaged]
         for names, lines in self.book.lines.items():
             try:
                 for line in lines:
-                    self.unsealed(line).wipe()
+                    self.decrypt(line).wipe()
             except CorruptError:
                 found.append(f"{'/'.join(names)} is damaged")
         return found
 
-    def replacing(self, line: TeamLine, value: memoryview = _NOTHING) -> TeamLine:
+    def build_replacement(self, line: TeamLine, value: memoryview = _NOTHING) -> TeamLine:
         """Return the line encrypted, with its author and time, as the successor of the existing lines with
         its names.
         """
         now = datetime.now(UTC).isoformat(timespec="microseconds")
         before = [each for each in self.book.lines.get(line.names, ()) if not each.gone]
-        line = line._replace(by=line.by or self.me(), at=now, made=min((each.made for each in before), default=now))
-        return seal(following(self.book.lines.get(line.names, ()), line), value, self.key)
+        line = line._replace(
+            by=line.by or self.find_own_name(), at=now, made=min((each.made for each in before), default=now)
+        )
+        return encrypt_line(link_to_predecessors(self.book.lines.get(line.names, ()), line), value, self.key)
 
 
-def enveloped(book: Book, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]) -> Book:
+def encrypt_keys_to_members(
+    contents: TeamFileContents, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]
+) -> TeamFileContents:
     """The same, with the team's keys encrypted to these members."""
     publics = {key: line.names[0] for line in members for key in line.publics}
-    return book._replace(envelopes=(enclose(enclosed(keys), publics),))
+    return contents._replace(envelopes=(encrypt_envelope(encode_keys(keys), publics),))
 
 
-def value_of(opened: OpenTeam, line: TeamLine) -> Secret:
+def decrypt_value(opened: OpenTeam, line: TeamLine) -> Secret:
     """The value that a line holds."""
-    return Secret.adopt(opened.unsealed(line), moment(line.expires))
+    return Secret.adopt(opened.decrypt(line), parse_time(line.expires))
 
 
-def moment(text: str | None) -> datetime | None:
+def parse_time(text: str | None) -> datetime | None:
     """A date as lines have it."""
     return None if text is None else datetime.fromisoformat(text)

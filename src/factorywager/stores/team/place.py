@@ -12,19 +12,19 @@ from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.home import default_home
 from ...transports.files import lock
-from ...transports.files.descriptor import Failures
-from ...transports.files.exchange import FileDraft, read_if_there
+from ...transports.files.descriptor import FileErrors
+from ...transports.files.exchange import FileDraft, read_if_exists
 from ...transports.files.private import make_directory, read_private
 from ...transports.files.reading import FileKind, read_owned
-from ...transports.files.writing import append, write_over
-from ...transports.repositories import list_search_path, top_of
-from .file import FILE, LONGEST, STORE
+from ...transports.files.writing import append, write_atomically
+from ...transports.repositories import find_worktree_root, list_search_path
+from .file import FILE, MAX_FILE_SIZE, STORE
 
-_FAILURES: Final = Failures(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
-_KIND: Final = FileKind("a team file", LONGEST, _FAILURES)
+_FAILURES: Final = FileErrors(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
+_KIND: Final = FileKind("a team file", MAX_FILE_SIZE, _FAILURES)
 _ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FAILURES)
 _MODE: Final = 0o644
-_LONGEST_KEY: Final = 1 << 16  # bytes
+_MAX_KEY_SIZE: Final = 1 << 16  # bytes
 
 
 def find(place: str) -> str:
@@ -41,7 +41,7 @@ def find(place: str) -> str:
     return next(filter(os.path.lexists, paths), os.path.join(start, FILE))
 
 
-def name_store(directory: str) -> str:
+def format_store_name(directory: str) -> str:
     """The value of ``--store`` that opens the team file of a project's directory from the current one."""
     here = os.path.join(os.getcwd(), "")
     paths = (os.path.join(each, FILE) for each in list_search_path(directory))
@@ -57,8 +57,10 @@ def read(path: str) -> bytes:
         AccessDeniedError: another user may have planted it; see `read_owned`.
         TooLongError: it is over the limit.
     """
-    raw = read_owned(path, LONGEST + 1, _FAILURES, found_from=os.curdir)
-    if raw is None and (top := top_of(os.path.dirname(path))) is not None:  # a branch from before the team began
+    raw = read_owned(path, MAX_FILE_SIZE + 1, _FAILURES, found_from=os.curdir)
+    if (
+        raw is None and (top := find_worktree_root(os.path.dirname(path))) is not None
+    ):  # a branch from before the team began
         from ...transports.branches import find_branch
 
         branch = find_branch(top, [path], lambda _path, _raw: True)
@@ -74,7 +76,7 @@ def read(path: str) -> bytes:
     return raw
 
 
-def locked(path: str, deadline: Deadline) -> Flow[ExitStack]:
+def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
     """The right to replace the file, until it is closed.
 
     This user's processes wait for each other at a lock of their own, which is not in the repository.  But a container
@@ -99,7 +101,7 @@ def locked(path: str, deadline: Deadline) -> Flow[ExitStack]:
             with ExitStack() as found:
                 latest = yield from acquire(file, makes=False)
                 found.callback(latest.close)
-                if latest.counts:
+                if latest.is_current:
                     held.push(found.pop_all())
                     break
     except (NotFoundError, PlatformError):
@@ -131,31 +133,31 @@ def replace(path: str, before: bytes | None, after: bytes) -> None:
         draft.swap(before)
 
 
-def have_merged(path: str) -> None:
+def configure_union_merge(path: str) -> None:
     """Have git put the lines of two branches into one file, without a conflict (gitattributes(5))."""
     directory, name = os.path.split(path)
     attributes = os.path.join(directory, ".gitattributes")
-    before = read_if_there(attributes, _ATTRIBUTES) or b""
+    before = read_if_exists(attributes, _ATTRIBUTES) or b""
     if name == FILE and name.encode() not in before:
         end = b"\n" if before and not before.endswith(b"\n") else b""
         if not before:
-            write_over(attributes, b"", _MODE, _FAILURES)
+            write_atomically(attributes, b"", _MODE, _FAILURES)
         append(attributes, end + f"{name} merge=union eol=lf\n".encode(), _FAILURES)
 
 
-def rehearse(path: str) -> None:
+def check_replace(path: str) -> None:
     """Raise the error that `replace` would raise, without writing."""
-    FileDraft(path, path, _KIND).rehearse(b"")
+    FileDraft(path, path, _KIND).check_writable(b"")
 
 
-def private_key(path: str) -> Secret:
+def read_private_key(path: str) -> Secret:
     """The contents of a private key's file.
 
     Raises:
         NotFoundError: there is none.
         AccessDeniedError: others may read it.
     """
-    text = bytearray(_LONGEST_KEY)
+    text = bytearray(_MAX_KEY_SIZE)
     found = read_private(os.path.expanduser(path), memoryview(text), _FAILURES)
     if found is None:
         raise NotFoundError(f"file not found: {path}", hint="check FACTORYWAGER_TEAM_IDENTITY_FILE", store=STORE)

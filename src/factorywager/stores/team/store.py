@@ -13,23 +13,23 @@ from ...errors import ConflictError, CorruptError, UnreadableWarning, warn
 from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.ref import VAULT
-from ...model.several import Several
+from ...model.several import PartialValues
 from ..abilities import revised
 from ..store import Options, Terms
 from .access import TeamAccess
-from .file import FILE, STORE, Book, TeamLine, damage
-from .opened import OpenTeam, moment, value_of
+from .file import FILE, STORE, TeamFileContents, TeamLine, make_damage_error
+from .opened import OpenTeam, decrypt_value, parse_time
 
 if TYPE_CHECKING:
     from ...model.settings import Settings
     from ..abilities import Watch
-    from ..choice import Choice
+    from ..choice import StoreChoice
     from ..snapshots import Snapshot
     from .admin import TeamAdmin
 
 T = TypeVar("T")
 
-_OF_ONE_ENTRY: Final = (ConflictError, CorruptError)  # errors that do not affect the other entries
+_ENTRY_ERRORS: Final = (ConflictError, CorruptError)  # errors that do not affect the other entries
 
 
 class TeamStore:
@@ -49,15 +49,15 @@ class TeamStore:
     keeps_expiry = True
 
     def __init__(
-        self, place: str = "", settings: Settings | None = None, keeper: Callable[[], Choice] | None = None
+        self, place: str = "", settings: Settings | None = None, keeper: Callable[[], StoreChoice] | None = None
     ) -> None:
         from ...model.settings import Settings
 
         settings = settings or Settings.current()
 
-        from ..registry import open_own
+        from ..registry import open_user_store
 
-        self._access = TeamAccess(place, settings, keeper or open_own)
+        self._access = TeamAccess(place, settings, keeper or open_user_store)
         self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
 
     def close(self) -> None:
@@ -71,45 +71,45 @@ class TeamStore:
         return TeamAdmin(self._access)
 
     @property
-    def rehearsal(self) -> TeamAdmin:
+    def dry_run_admin(self) -> TeamAdmin:
         """The dry-run version of `admin`, which changes nothing."""
         from .admin import TeamAdmin
 
-        return TeamAdmin(self._access, rehearses=True)
+        return TeamAdmin(self._access, dry_run=True)
 
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         if ref.service == VAULT:
-            store, own = yield from self._access.own(ref, terms)
+            store, own = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.get(own, terms))
         opened = yield from self._access.read(terms)
-        line = _entry(opened, ref)
+        line = _find_line(opened, ref)
         if line is None:
             self._check_absent(opened, ref)
             return None
-        return value_of(opened, line)
+        return decrypt_value(opened, line)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         if ref.service == VAULT:
-            store, own = yield from self._access.own(ref, terms)
+            store, own = yield from self._access.locate_record_key(ref, terms)
             yield from store.set(own, value, terms, options)
         else:
             yield from self.set_many(ref.service, {ref.name: value}, terms, options)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        there = yield from self.create_many(ref.service, {ref.name: value}, terms, options)
-        return not there
+        existing = yield from self.create_many(ref.service, {ref.name: value}, terms, options)
+        return not existing
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         if ref.service == VAULT:
-            store, own = yield from self._access.own(ref, terms)
+            store, own = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.delete(own, terms))
-        return (yield from self._access.write(lambda opened: _without(opened, [ref]), terms))
+        return (yield from self._access.write(lambda opened: _remove_entries(opened, [ref]), terms))
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         opened = yield from self._access.read(terms)
-        if _entry(opened, ref) is None:
+        if _find_line(opened, ref) is None:
             self._check_absent(opened, ref)
             return False
         return True
@@ -120,47 +120,49 @@ class TeamStore:
         if names is not None and not (yield from self._access.mentions([(service, name) for name in names], terms)):
             return {}  # also for outsiders: a project may ask for entries that only its user has
         opened = yield from self._access.read(terms)
-        refs = _refs(opened, service) if names is None else [Ref(service, name) for name in names]
+        refs = _list_refs(opened, service) if names is None else [Ref(service, name) for name in names]
         if names is None:
-            _warn_of(opened)
-        found: Several[Secret] = Several()
+            _warn_if_damaged(opened)
+        found: PartialValues[Secret] = PartialValues()
         for ref in refs:
             try:
-                line = _entry(opened, ref)
+                line = _find_line(opened, ref)
                 if line is not None:
-                    found[ref.name] = value_of(opened, line)
+                    found[ref.name] = decrypt_value(opened, line)
                 elif names is not None:
                     self._check_absent(opened, ref)
-            except _OF_ONE_ENTRY as error:
+            except _ENTRY_ERRORS as error:
                 found.unreadable[ref.name] = error
         return found
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
-        yield from self._access.write(lambda opened: (_with(opened, service, values, options), None), terms)
+        yield from self._access.write(lambda opened: (_put_values(opened, service, values, options), None), terms)
 
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[Sequence[str]]:
-        def change(opened: OpenTeam) -> tuple[Book, Sequence[str]]:
-            there = [name for name in values if _entry(opened, Ref(service, name)) is not None]
-            taken = {*there}
+        def change(opened: OpenTeam) -> tuple[TeamFileContents, Sequence[str]]:
+            existing = [name for name in values if _find_line(opened, Ref(service, name)) is not None]
+            taken = {*existing}
             fresh = {name: value for name, value in values.items() if name not in taken}
-            return _with(opened, service, fresh, options), there
+            return _put_values(opened, service, fresh, options), existing
 
         return (yield from self._access.write(change, terms))
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        yield from self._access.write(lambda opened: _without(opened, [Ref(service, name) for name in names]), terms)
+        yield from self._access.write(
+            lambda opened: _remove_entries(opened, [Ref(service, name) for name in names]), terms
+        )
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         opened = yield from self._access.read(terms)
         for number in opened.book.damaged:  # whatever was there would seem to have been deleted
-            raise damage(f"line {number} of {FILE} is damaged")
+            raise make_damage_error(f"line {number} of {FILE} is damaged")
         found = {}
-        for ref in _refs(opened, service):
+        for ref in _list_refs(opened, service):
             try:
-                line = _entry(opened, ref)
-            except _OF_ONE_ENTRY:  # reading it says why
+                line = _find_line(opened, ref)
+            except _ENTRY_ERRORS:  # reading it says why
                 found[ref.name] = " ".join(each.identity for each in opened.book.lines[ref])
             else:
                 if line is not None:
@@ -173,43 +175,43 @@ class TeamStore:
     def revise_many(
         self, service: str, changes: Mapping[str, tuple[Secret | None, str | None]], terms: Terms
     ) -> Flow[dict[str, str | None]]:
-        def change(opened: OpenTeam) -> tuple[Book, dict[str, str | None]]:
+        def change(opened: OpenTeam) -> tuple[TeamFileContents, dict[str, str | None]]:
             before = {}
             for name, (_, revision) in changes.items():
-                line = before[name] = _entry(opened, Ref(service, name))
+                line = before[name] = _find_line(opened, Ref(service, name))
                 if (None if line is None else line.identity) != revision:
                     raise revised(STORE, Ref(service, name))
-            lines, me = [], opened.me()
+            lines, me = [], opened.find_own_name()
             for name, (value, _) in changes.items():
                 line = before[name]
                 if value is not None:
                     with value.bytes as view:
                         new = TeamLine((service, name), by=me, expires=None if line is None else line.expires)
-                        lines.append(opened.replacing(new, view))
+                        lines.append(opened.build_replacement(new, view))
                 elif line is not None:
-                    lines.append(opened.replacing(TeamLine((service, name), by=me, gone=True)))
+                    lines.append(opened.build_replacement(TeamLine((service, name), by=me, gone=True)))
             written = {line.names[1]: line.identity for line in lines if not line.gone}
-            return opened.book.replacing(lines), {name: written.get(name) for name in changes}
+            return opened.book.with_lines(lines), {name: written.get(name) for name in changes}
 
         return (yield from self._access.write(change, terms))
 
-    def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+    def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         yield from self._access.write(lambda opened: (opened.book, None), terms, rehearses=True)
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
         """List also entries that two members have changed at the same time: each once, as the later one has it."""
         opened = yield from self._access.read(terms)
-        _warn_of(opened)
+        _warn_if_damaged(opened)
         found = []
-        for ref in _refs(opened, service):
+        for ref in _list_refs(opened, service):
             try:
-                lines = opened.standing(ref)
+                lines = opened.current_lines(ref)
             except CorruptError:
                 found.append(Info(*ref, STORE))
                 continue
             if not lines[0].gone:
                 line = max(lines, key=lambda each: each.at)
-                found.append(Info(*ref, STORE, moment(line.made), moment(line.at), moment(line.expires)))
+                found.append(Info(*ref, STORE, parse_time(line.made), parse_time(line.at), parse_time(line.expires)))
         return sorted(found)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
@@ -221,7 +223,7 @@ class TeamStore:
             nonlocal seen
             opened = yield from self._access.read(Terms(Deadline(terms.deadline.seconds), terms.interactive))
             if opened.raw != seen[0]:
-                standing = {ref: opened.standing(ref) for ref in _refs(opened, service)}
+                standing = {ref: opened.current_lines(ref) for ref in _list_refs(opened, service)}
                 revisions = {ref: int(lines[0].identity, 16) for ref, lines in standing.items() if not lines[0].gone}
                 seen = opened.raw, revisions
             return seen[1]
@@ -234,38 +236,38 @@ class TeamStore:
         """Raise `CorruptError` if an entry that seems to be missing could be on a damaged line."""
         raw, found = self._damage
         if raw != opened.raw:
-            found = opened.damage()
+            found = opened.list_damage()
             self._damage = opened.raw, found
         if found:
-            error = damage(f"the secret is missing or damaged: {found[0]}")
+            error = make_damage_error(f"the secret is missing or damaged: {found[0]}")
             error.service, error.name = ref
             raise error
 
 
-def _warn_of(opened: OpenTeam) -> None:
+def _warn_if_damaged(opened: OpenTeam) -> None:
     """Warn that something may be missing from a list."""
     if opened.book.damaged:
-        error = damage(
+        error = make_damage_error(
             f"line {min(opened.book.damaged)} of {FILE} is damaged, so a secret may be missing from the results"
         )
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
 
 
-def _refs(opened: OpenTeam, service: str | None) -> builtins.list[Ref]:
+def _list_refs(opened: OpenTeam, service: str | None) -> builtins.list[Ref]:
     """Entries that there are, or were."""
     return [Ref(*names) for names in opened.book.lines if len(names) == 2 and service in (None, names[0])]
 
 
-def _entry(opened: OpenTeam, ref: Ref) -> TeamLine | None:
+def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     """The line that counts for an entry; ``None`` if there is none.
 
     Raises:
         ConflictError: members have changed it without knowing of each other.
     """
-    lines = opened.standing(ref)
+    lines = opened.current_lines(ref)
     if not lines or lines[0].gone:
         return None
-    if len(lines) == 1 and opened.is_sure(lines[0]):
+    if len(lines) == 1 and opened.uses_current_key(lines[0]):
         return lines[0]
     by = " and ".join(sorted({line.by for line in lines}))
     what = (
@@ -282,17 +284,17 @@ def _entry(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     )
 
 
-def _with(opened: OpenTeam, service: str, values: Mapping[str, Secret], options: Options) -> Book:
+def _put_values(opened: OpenTeam, service: str, values: Mapping[str, Secret], options: Options) -> TeamFileContents:
     expires = None if options.expires is None else options.expires.isoformat()
-    lines, me = [], opened.me()
+    lines, me = [], opened.find_own_name()
     for name, value in values.items():
         with value.bytes as view:
-            lines.append(opened.replacing(TeamLine((service, name), by=me, expires=expires), view))
-    return opened.book.replacing(lines)
+            lines.append(opened.build_replacement(TeamLine((service, name), by=me, expires=expires), view))
+    return opened.book.with_lines(lines)
 
 
-def _without(opened: OpenTeam, refs: Iterable[Ref]) -> tuple[Book, bool]:
-    there = [ref for ref in refs if (lines := opened.standing(ref)) and not lines[0].gone]
-    me = opened.me() if there else ""
-    gone = [opened.replacing(TeamLine(tuple(ref), by=me, gone=True)) for ref in there]
-    return opened.book.replacing(gone), bool(there)
+def _remove_entries(opened: OpenTeam, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
+    existing = [ref for ref in refs if (lines := opened.current_lines(ref)) and not lines[0].gone]
+    me = opened.find_own_name() if existing else ""
+    gone = [opened.build_replacement(TeamLine(tuple(ref), by=me, gone=True)) for ref in existing]
+    return opened.book.with_lines(gone), bool(existing)

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
 from ...flow import Deadline, Flow, Lock, OneAtATime, Work, forks
-from ...flow.undivided import undivided
+from ...flow.undivided import fork_guard
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from .engine import VaultEngine
-from .entries import Entries
-from .home import Home, Identity, InForce
+from .entries import VaultEntries
+from .home import CurrentHeader, FileIdentity, VaultDirectory
 from .keys import VaultKeys
-from .translate import REPAIR
-from .wire import STORE, Header, Sealer, database_key
+from .translate import REPAIR_HINT
+from .wire import STORE, ValueCipher, VaultHeader, derive_database_key
 
 if TYPE_CHECKING:
     from ..abilities import Stamp
@@ -27,18 +27,18 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class Moved(Exception):  # noqa: N818 - not a failure: the caller opens the vault again and continues
+class ReopenNeeded(Exception):  # noqa: N818 - not a failure: the caller opens the vault again and continues
     """The vault is not open in this process, or another generation has replaced the open one."""
 
 
 class OpenVault(NamedTuple):
     """An open vault, and the files it was opened with: the header's, and the database's device and inode."""
 
-    header: Header
-    identity: Identity | None
+    header: VaultHeader
+    identity: FileIdentity | None
     file: tuple[int, int]
     engine: VaultEngine
-    entries: Entries
+    entries: VaultEntries
 
 
 class VaultAccess:
@@ -49,18 +49,18 @@ class VaultAccess:
         keys: provides the master key.
     """
 
-    def __init__(self, home: Home, keys: VaultKeys) -> None:
+    def __init__(self, home: VaultDirectory, keys: VaultKeys) -> None:
         self.home = home
         self.keys = keys
-        self._was_there = False  # whether a vault has been open here since the last `close`
-        self._begin()
+        self._was_opened = False  # whether a vault has been open here since the last `close`
+        self._reset()
         forks.reset_in_child(self)
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         self._opened: OpenVault | None = None
         self._openings = 0
         self._seen_copy = ""  # the generation whose copy was looked for
-        self._without_copy: Header | None = None
+        self._without_copy: VaultHeader | None = None
         self._lock = OneAtATime("the vault")
         self._opening = Lock("the vault, which another thread is opening,")
 
@@ -71,50 +71,53 @@ class VaultAccess:
 
     # --- as flows -----------------------------------------------------------------------------
 
-    def read(self, action: Callable[[Entries], T], terms: Terms, absent: T) -> Flow[T]:
+    def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """The result of ``action``; ``absent`` if there has never been a vault."""
         try:
-            return (yield from self._within(self.lent, action, terms))
-        except Moved:
+            return (yield from self._run(self.borrow, action, terms))
+        except ReopenNeeded:
             return absent
 
-    def write(self, action: Callable[[Entries], T], terms: Terms) -> Flow[T]:
+    def write(self, action: Callable[[VaultEntries], T], terms: Terms) -> Flow[T]:
         """The result of ``action``, which runs in one transaction.
 
         Raises:
             Moved: there has never been a vault.
         """
-        result = yield from self._within(self.writing, action, terms)
+        result = yield from self._run(self.writing, action, terms)
         if self._without_copy is not None:
-            from .copies import complete
+            from .copies import add_missing_copy
 
             header, self._without_copy = self._without_copy, None
-            yield from complete(self, header, terms)
+            yield from add_missing_copy(self, header, terms)
         return result
 
-    def _within(
-        self, way: Callable[[Deadline], AbstractContextManager[OpenVault]], action: Callable[[Entries], T], terms: Terms
+    def _run(
+        self,
+        context: Callable[[Deadline], AbstractContextManager[OpenVault]],
+        action: Callable[[VaultEntries], T],
+        terms: Terms,
     ) -> Flow[T]:
         def work() -> T:
-            with way(terms.deadline) as opened:
+            with context(terms.deadline) as opened:
                 return action(opened.entries)
 
-        mended = False
+        repaired = False
         while True:
             try:
                 try:
                     result: T = yield Work(work, terms.deadline)
                     return result
-                except Moved:
+                except ReopenNeeded:
                     if not (yield from self.open(terms)):
                         raise
             except CorruptError as error:
-                from .salvage import mend_in_force
+                from .salvage import repair_current_database
 
                 # an error with another hint concerns a single value or the header
-                if mended or error.hint != REPAIR or not (yield from mend_in_force(self, terms)):
+                if repaired or error.hint != REPAIR_HINT or not (yield from repair_current_database(self, terms)):
                     raise
-                mended = True
+                repaired = True
 
     def open(self, terms: Terms, *, moving: bool = False) -> Flow[bool]:
         """Open the current generation of the vault. Return ``False`` if there has never been a vault.
@@ -132,10 +135,10 @@ class VaultAccess:
             if self._openings != openings and self._opened is not None and not moving:
                 return True  # another caller has opened it meanwhile, perhaps the first of a thousand
             while True:
-                was_there = self._was_there
-                in_force: InForce | None = yield Work(self.home.read, terms.deadline)
-                if in_force is None:
-                    if self._was_there and not was_there:
+                was_there = self._was_opened
+                current: CurrentHeader | None = yield Work(self.home.read, terms.deadline)
+                if current is None:
+                    if self._was_opened and not was_there:
                         continue  # another caller has made it since
                     if was_there:
                         raise UnavailableError.for_now(
@@ -145,47 +148,47 @@ class VaultAccess:
                         )
                     return False
                 opened = self._opened
-                if opened is not None and self._is_in_force(opened):
+                if opened is not None and self._is_current(opened):
                     return True
-                if opened is not None and opened.identity == in_force.identity:
+                if opened is not None and opened.identity == current.identity:
                     yield Work(partial(self.home.check_identity, opened.identity), terms.deadline)
                 try:
-                    master: LockedBuffer = yield from self.keys.open(in_force.header, terms, moving=moving)
+                    master: LockedBuffer = yield from self.keys.open(current.header, terms, moving=moving)
                 except (NotFoundError, AuthenticationError):
                     # a rekey at this moment removes the key that the header named
-                    if (yield Work(self.home.identity, terms.deadline)) == in_force.identity:
+                    if (yield Work(self.home.identity, terms.deadline)) == current.identity:
                         raise
                     continue
-                if (yield from self.adopt(in_force, master, terms)):
+                if (yield from self.adopt(current, master, terms)):
                     return True
         finally:
             self._opening.release()
 
-    def adopt(self, in_force: InForce, master: LockedBuffer, terms: Terms) -> Flow[bool]:
+    def adopt(self, current: CurrentHeader, master: LockedBuffer, terms: Terms) -> Flow[bool]:
         """Open the database with a master key, which is wiped; ``False`` if the vault was rekeyed meanwhile."""
 
         def work() -> bool:
             try:
-                opened = connect(self.home, in_force, master, terms.deadline)
-                if in_force.damaged:
-                    from .copies import put_right
+                opened = open_database(self.home, current, master, terms.deadline)
+                if current.damaged:
+                    from .copies import restore_header
 
-                    opened = opened._replace(identity=put_right(self.home, in_force, opened.engine))
+                    opened = opened._replace(identity=restore_header(self.home, current, opened.engine))
             except (FileNotFoundError, StoreError) as error:
-                if self.home.identity() != in_force.identity:
+                if self.home.identity() != current.identity:
                     return False  # a rekey was removing the old generation's files
                 if isinstance(error, StoreError):
                     raise
                 raise CorruptError(
-                    f"{self.home.file(in_force.header.database)} is missing",
-                    hint=REPAIR,
+                    f"{self.home.file(current.header.database)} is missing",
+                    hint=REPAIR_HINT,
                     store=STORE,
                 ) from None
             finally:
                 master.wipe()
-            with self._held(terms.deadline):
+            with self._exclusive(terms.deadline):
                 before, self._opened = self._opened, opened
-                self._was_there = True
+                self._was_opened = True
                 self._openings += 1
                 if before is not None:
                     before.engine.close()
@@ -196,7 +199,7 @@ class VaultAccess:
 
     # --- on the thread that works -------------------------------------------------------------
 
-    def _is_in_force(self, opened: OpenVault) -> bool:
+    def _is_current(self, opened: OpenVault) -> bool:
         """Return whether an open vault's files are still the ones at their paths.
 
         A restore or sync tool may replace the database, which leaves the open one unlinked.
@@ -209,26 +212,26 @@ class VaultAccess:
         return is_same and not opened.engine.collected
 
     @contextmanager
-    def lent(self, deadline: Deadline) -> Iterator[OpenVault]:
+    def borrow(self, deadline: Deadline) -> Iterator[OpenVault]:
         """The open vault, for this thread only.
 
         Raises:
             Moved: it must be opened (again) first.
             DeadlineError: another thread did not return it in time.
         """
-        with self._held(deadline):
+        with self._exclusive(deadline):
             opened = self._opened
-            if opened is None or not self._is_in_force(opened):
-                raise Moved
-            opened.engine.wait_until(deadline)
+            if opened is None or not self._is_current(opened):
+                raise ReopenNeeded
+            opened.engine.set_deadline(deadline)
             yield opened
 
     @contextmanager
     def writing(self, deadline: Deadline) -> Iterator[OpenVault]:
         """Borrow the current vault inside a write transaction, whose lock also blocks a rekey."""
-        with self.lent(deadline) as opened, opened.engine.writing():
-            if not self._is_in_force(opened):
-                raise Moved
+        with self.borrow(deadline) as opened, opened.engine.writing():
+            if not self._is_current(opened):
+                raise ReopenNeeded
             generation = opened.header.generation
             if self._seen_copy != generation:
                 self._seen_copy = generation
@@ -243,31 +246,31 @@ class VaultAccess:
         lock = self._lock
         if not lock.try_take():
             return None
-        entered = undivided.try_enter()
+        entered = fork_guard.try_enter()
         try:
             opened = self._opened
-            if not entered or opened is None or not self._is_in_force(opened):
+            if not entered or opened is None or not self._is_current(opened):
                 return None
-            opened.engine.wait_until(Deadline(0))  # not even for a writer that is committing
+            opened.engine.set_deadline(Deadline(0))  # not even for a writer that is committing
             # Each connection counts from its own start, so the stamps of two must differ.
             return (self._openings, *opened.engine.changes())
         except StoreError:
             return None
         finally:
             if entered:
-                undivided.leave()
+                fork_guard.leave()
             lock.release()
 
     def close(self) -> None:
         """Close the connection and wipe the keys; the next use opens the vault again."""
-        with self._held(Deadline(None)):
+        with self._exclusive(Deadline(None)):
             opened, self._opened = self._opened, None
-            self._was_there = False
+            self._was_opened = False
             if opened is not None:
                 opened.engine.close()
 
     @contextmanager
-    def _held(self, deadline: Deadline) -> Iterator[None]:
+    def _exclusive(self, deadline: Deadline) -> Iterator[None]:
         if deadline.passed:
             raise deadline.error("the vault did not open", unsent=True)
         lock = self._lock
@@ -275,35 +278,35 @@ class VaultAccess:
             raise deadline.error("the vault did not become available", unsent=True)
         try:
             # Take the lock first, so that a thread that is waiting for it does not delay a fork.
-            if not undivided.enter(deadline):
+            if not fork_guard.enter(deadline):
                 raise deadline.error("a fork of this process did not finish", unsent=True)
             try:
                 yield
             finally:
-                undivided.leave()
+                fork_guard.leave()
         finally:
             lock.release()
 
     def after_fork(self) -> None:
         """Begin anew in a forked child: the connection is the parent's, and a thread of the parent may hold the
         lock."""
-        self._begin()
+        self._reset()
 
 
-def connect(home: Home, in_force: InForce, master: LockedBuffer, deadline: Deadline) -> OpenVault:
+def open_database(home: VaultDirectory, current: CurrentHeader, master: LockedBuffer, deadline: Deadline) -> OpenVault:
     """Open the database of a header.
 
     Raises:
         FileNotFoundError: there is none.
     """
-    header, identity, _ = in_force
+    header, identity, _ = current
     path, file = home.file(header.database), (0, 0)
     with suppress(OSError):  # it is reported below
         found = os.stat(path)  # before opening, so that a file that replaces it is not mistaken for it
         file = found.st_dev, found.st_ino
-    key = database_key(master)
+    key = derive_database_key(master)
     try:
         engine = VaultEngine.open(path, key, header.vault, deadline)
     finally:
         key.wipe()
-    return OpenVault(header, identity, file, engine, Entries(engine, Sealer(header.vault, master)))
+    return OpenVault(header, identity, file, engine, VaultEntries(engine, ValueCipher(header.vault, master)))

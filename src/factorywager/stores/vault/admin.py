@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import ArgumentValueError, ConflictError, NotFoundError
 from ...flow import Flow, Work
-from ...flow.progress import OnProgress, ignore
+from ...flow.progress import OnProgress, ignore_progress
 from . import copies, generations, kernel_keyring
-from .access import Moved, VaultAccess
-from .keys import Ask
-from .salvage import Saved
-from .wire import FORMAT, STORE, Header, Mode
+from .access import ReopenNeeded, VaultAccess
+from .keys import PassphrasePrompt
+from .salvage import RepairResult
+from .wire import FORMAT, STORE, Mode, VaultHeader
 
 if TYPE_CHECKING:
     from ..store import Terms
 
 
-class Status(NamedTuple):
+class VaultState(NamedTuple):
     """The facts about a vault that need neither a passphrase nor the OS store.
 
     Attributes:
@@ -48,7 +48,7 @@ class VaultAdmin:
     def __init__(self, access: VaultAccess) -> None:
         self._access = access
 
-    def init(self, mode: Mode | None, terms: Terms, ask: Ask | None = None) -> Flow[Status]:
+    def init(self, mode: Mode | None, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[VaultState]:
         """Make a vault.
 
         Args:
@@ -62,7 +62,7 @@ class VaultAdmin:
         if (yield Work(self._access.home.read, terms.deadline)) is not None or not (
             yield from generations.create(self._access, mode or self._access.keys.pin.mode(), terms, ask)
         ):
-            raise already_there(self._access.home.path)
+            raise make_exists_error(self._access.home.path)
         return (yield from self.status(terms))
 
     def ensure(self, mode: Mode, terms: Terms) -> Flow[None]:
@@ -70,21 +70,21 @@ class VaultAdmin:
         if (yield Work(self._access.home.read, terms.deadline)) is None:
             yield from generations.create(self._access, mode, terms)
 
-    def status(self, terms: Terms) -> Flow[Status]:
+    def status(self, terms: Terms) -> Flow[VaultState]:
         """The vault's status; this asks for no passphrase and does not use the OS store."""
         home = self._access.home
-        in_force = yield Work(home.read, terms.deadline)
-        if in_force is None:
-            return Status(home.path, exists=False)
-        header: Header = in_force.header
+        current = yield Work(home.read, terms.deadline)
+        if current is None:
+            return VaultState(home.path, exists=False)
+        header: VaultHeader = current.header
         seconds, size = yield Work(lambda: (_seconds_left(header), _size(home.file(header.database))), terms.deadline)
         locked = header.mode is Mode.PASSPHRASE and seconds is None
         entries = None
         if header.mode is Mode.KEY_FILE or seconds is not None or self._access.is_open:
             entries = yield from self._access.read(lambda entries: entries.count(), terms, None)
-        return Status(home.path, True, header.mode, locked, seconds, entries, size, FORMAT, header.vault)
+        return VaultState(home.path, True, header.mode, locked, seconds, entries, size, FORMAT, header.vault)
 
-    def unlock(self, seconds: float, terms: Terms) -> Flow[Status]:
+    def unlock(self, seconds: float, terms: Terms) -> Flow[VaultState]:
         """Open the vault, and have the kernel keep its key.
 
         Args:
@@ -94,7 +94,7 @@ class VaultAdmin:
             ConflictError: the vault has no passphrase.
             UnavailableError: there is no usable kernel keyring.
         """
-        header = yield from self._to_unlock(seconds, terms)
+        header = yield from self._check_unlock(seconds, terms)
         master = yield from self._access.keys.open(header, terms)
         try:
             yield Work(lambda: kernel_keyring.keep(header, master, seconds), terms.deadline)
@@ -113,23 +113,23 @@ class VaultAdmin:
         self,
         mode: Mode | None,
         terms: Terms,
-        ask: Ask | None = None,
+        ask: PassphrasePrompt | None = None,
         key_file: str | None = None,
-        progress: OnProgress = ignore,
-    ) -> Flow[Status]:
+        progress: OnProgress = ignore_progress,
+    ) -> Flow[VaultState]:
         """Change the vault's master key, and its mode if one is given.  See `generations.rekey`."""
         try:
             yield from generations.rekey(self._access, mode, terms, ask, key_file, progress)
-        except Moved:
-            raise self._none() from None
+        except ReopenNeeded:
+            raise self._make_not_found_error() from None
         return (yield from self.status(terms))
 
-    def repair(self, terms: Terms, progress: OnProgress = ignore) -> Flow[Saved]:
+    def repair(self, terms: Terms, progress: OnProgress = ignore_progress) -> Flow[RepairResult]:
         """Save what can be read of a damaged vault.  See `generations.repair`."""
         try:
             return (yield from generations.repair(self._access, terms, progress))
-        except Moved:
-            raise self._none() from None
+        except ReopenNeeded:
+            raise self._make_not_found_error() from None
 
     def start_anew(self, terms: Terms) -> Flow[str | None]:
         """Move the files of a vault that nothing opens aside; the next write makes a new one.
@@ -144,22 +144,22 @@ class VaultAdmin:
             for name in sorted(os.listdir(home.path)):
                 if name.startswith(("vault.header", "vault-")):
                     copies.set_aside(home, name)
-            return copies.aside(home)
+            return copies.find_damaged_folder(home)
 
         folder: str | None = yield Work(work, terms.deadline)
         return folder
 
-    def _to_unlock(self, seconds: float, terms: Terms) -> Flow[Header]:
+    def _check_unlock(self, seconds: float, terms: Terms) -> Flow[VaultHeader]:
         if not seconds >= 1:
             raise ArgumentValueError("Expected 'seconds' to be at least 1")
         kernel_keyring.require_linux()
         return (yield from self._passphrase_header(terms))
 
-    def _passphrase_header(self, terms: Terms) -> Flow[Header]:
-        in_force = yield Work(self._access.home.read, terms.deadline)
-        if in_force is None:
-            raise self._none()
-        header: Header = in_force.header
+    def _passphrase_header(self, terms: Terms) -> Flow[VaultHeader]:
+        current = yield Work(self._access.home.read, terms.deadline)
+        if current is None:
+            raise self._make_not_found_error()
+        header: VaultHeader = current.header
         if header.mode is not Mode.PASSPHRASE:
             raise ConflictError(
                 f"the vault has no passphrase (its key mode is {header.mode})",
@@ -168,13 +168,13 @@ class VaultAdmin:
             )
         return header
 
-    def _none(self) -> NotFoundError:
+    def _make_not_found_error(self) -> NotFoundError:
         return NotFoundError(
             f"no vault found in {self._access.home.path}", hint="run `fw vault init` to create one", store=STORE
         )
 
 
-def already_there(path: str) -> ConflictError:
+def make_exists_error(path: str) -> ConflictError:
     return ConflictError(
         f"a vault already exists in {path}",
         hint="run `fw vault rekey` to change its key or key mode",
@@ -182,7 +182,7 @@ def already_there(path: str) -> ConflictError:
     )
 
 
-def _seconds_left(header: Header) -> float | None:
+def _seconds_left(header: VaultHeader) -> float | None:
     if header.mode is not Mode.PASSPHRASE:
         return None
     kept = kernel_keyring.find(header)

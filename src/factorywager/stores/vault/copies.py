@@ -4,8 +4,8 @@
 
 - a key file's key, if that file is in the vault's directory
 - the key that an OS store keeps, encrypted under another key of that store, if it has one.  The embedded vault has one
-  (`Sealer.own_key`), so the records that are sealed in it open even if an older copy of it was put back, which lacks
-  their own keys.
+  (`ValueCipher.derive_records_key`), so the records that are sealed in it open even if an older copy of it was put
+  back, which lacks their own keys.
 
 A vault of a released version gets its copy at its next write.  The first is put right as soon as the copy has served.
 """
@@ -22,19 +22,19 @@ from ...flow import Deadline, Flow, Work
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...transports.files.private import create_private, create_whole, make_directory, read_private
-from .home import generation_of
+from ...transports.files.private import create_atomically, create_private, make_directory, read_private
+from .home import parse_generation
 from .translate import FAILURES
 from .wire import (
     KEY_BYTES,
-    LARGEST_HEADER,
+    MAX_HEADER_SIZE,
     RECORDS,
-    Header,
     Mode,
+    VaultHeader,
     decode_copy,
+    decode_hex_key,
     encode_copy,
     encode_header,
-    of_digits,
     unwrap,
     wrap,
 )
@@ -43,12 +43,12 @@ if TYPE_CHECKING:
     from ..store import Store, Terms
     from .access import VaultAccess
     from .engine import VaultEngine
-    from .home import Home, Identity, InForce
+    from .home import CurrentHeader, FileIdentity, VaultDirectory
 
-_ASIDE = "damaged"  # a folder: what is damaged goes there, and is never deleted
+_DAMAGED_FOLDER = "damaged"  # a folder: what is damaged goes there, and is never deleted
 
 
-def name_of(header: Header) -> str:
+def format_copy_name(header: VaultHeader) -> str:
     """The name of a header's copy."""
     return f"vault-{header.generation}.copy"
 
@@ -56,22 +56,24 @@ def name_of(header: Header) -> str:
 # --- making one ---------------------------------------------------------------------------------
 
 
-def write(home: Home, header: Header, spare: LockedBuffer, *, proposed: bool = False) -> None:
+def write(home: VaultDirectory, header: VaultHeader, spare: LockedBuffer, *, proposed: bool = False) -> None:
     """Write a header's copy, unless it is there.
 
     Args:
-        spare: see `spare_key`; it is wiped.
+        spare: see `build_spare_key`; it is wiped.
         proposed: whether the header is not in force yet, so that another process may remove its files at any moment.
     """
     copy = encode_copy(header, spare.view)
     try:
-        (create_private if proposed else create_whole)(home.file(name_of(header)), copy.view, FAILURES)
+        (create_private if proposed else create_atomically)(home.file(format_copy_name(header)), copy.view, FAILURES)
     finally:
         copy.wipe()
         spare.wipe()
 
 
-def spare_key(store: Store | None, header: Header, key: LockedBuffer | None, terms: Terms) -> Flow[LockedBuffer]:
+def build_spare_key(
+    store: Store | None, header: VaultHeader, key: LockedBuffer | None, terms: Terms
+) -> Flow[LockedBuffer]:
     """The part of a copy after its header; empty if nothing can open the vault besides its key.
 
     Args:
@@ -82,7 +84,7 @@ def spare_key(store: Store | None, header: Header, key: LockedBuffer | None, ter
     if key is not None and header.mode is Mode.KEY_FILE and not os.path.isabs(header.key_file):
         raw = key.view
     elif key is not None and store is not None:
-        own = yield from _own_key(store, terms)
+        own = yield from _read_records_key(store, terms)
         if own is not None:
             raw = wrap(header, own, key).wrapped
             own.wipe()
@@ -91,7 +93,7 @@ def spare_key(store: Store | None, header: Header, key: LockedBuffer | None, ter
     return spare
 
 
-def complete(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
+def add_missing_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
     """Create the copy that a vault from a legacy release lacks.
 
     The preceding write succeeded, so errors are ignored.
@@ -99,32 +101,32 @@ def complete(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
     with suppress(StoreError):
         key = None
         if header.mode is not Mode.PASSPHRASE:
-            key, master = yield from access.keys.both(header, terms)
+            key, master = yield from access.keys.open_with_wrapping_key(header, terms)
             master.wipe()
         store = access.keys.os_store() if header.mode is Mode.SEALED else None
-        spare = yield from spare_key(store, header, key, terms)
+        spare = yield from build_spare_key(store, header, key, terms)
         if key is not None:
             key.wipe()
         yield Work(lambda: write(access.home, header, spare), terms.deadline)
 
 
-def renew(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
-    """Make the copy anew if it is damaged; see `complete`."""
+def renew(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
+    """Make the copy anew if it is damaged; see `add_missing_copy`."""
     home = access.home
-    found = yield Work(lambda: read(home, name_of(header)), terms.deadline)
+    found = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
     if found is None or found[0] != header:
-        yield Work(lambda: set_aside(home, name_of(header)), terms.deadline)
-        yield from complete(access, header, terms)
+        yield Work(lambda: set_aside(home, format_copy_name(header)), terms.deadline)
+        yield from add_missing_copy(access, header, terms)
 
 
 # --- using it -----------------------------------------------------------------------------------
 
 
-def read(home: Home, name: str) -> tuple[Header, LockedBuffer] | None:
+def read(home: VaultDirectory, name: str) -> tuple[VaultHeader, LockedBuffer] | None:
     """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
-    copy = LockedBuffer(LARGEST_HEADER)
+    copy = LockedBuffer(MAX_HEADER_SIZE)
     found = read_private(home.file(name), copy.view, FAILURES)
-    if found is None or found.st_size > LARGEST_HEADER:
+    if found is None or found.st_size > MAX_HEADER_SIZE:
         return None
     copy.shrink(found.st_size)
     try:
@@ -133,30 +135,32 @@ def read(home: Home, name: str) -> tuple[Header, LockedBuffer] | None:
         return None
 
 
-def header_in(home: Home) -> Header | None:
+def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
     """The copy of the header in force, which itself is damaged or missing."""
     names = os.listdir(home.path)
-    made = [name[:-3] for name in names if generation_of(name) and name.endswith(".db")]
+    databases = [name[:-3] for name in names if parse_generation(name) and name.endswith(".db")]
     # A proposal means that a generation is not in force yet; a first one may outlive a process that was killed.
-    ready = [name for name in made if f"{name}.header" not in names] or (made if "vault.header" in names else [])
+    ready = [name for name in databases if f"{name}.header" not in names] or (
+        databases if "vault.header" in names else []
+    )
     if not ready:
         return None
     # A rekey that was killed may have left the generation before; nothing was written to that since.
-    latest = max(ready, key=lambda name: _written(home.file(f"{name}.db")))
+    latest = max(ready, key=lambda name: _read_mtime(home.file(f"{name}.db")))
     found = read(home, f"{latest}.copy")
     return None if found is None else found[0]
 
 
-def is_damaged(home: Home) -> bool:
+def is_damaged(home: VaultDirectory) -> bool:
     """Whether the copy of the header in force is there, and cannot serve."""
-    in_force = home.read()
-    if in_force is None or not home.has(name_of(in_force.header)):
+    current = home.read()
+    if current is None or not home.has(format_copy_name(current.header)):
         return False  # the next write makes it
-    found = read(home, name_of(in_force.header))
-    return found is None or found[0] != in_force.header
+    found = read(home, format_copy_name(current.header))
+    return found is None or found[0] != current.header
 
 
-def put_right(home: Home, in_force: InForce, engine: VaultEngine) -> Identity | None:
+def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEngine) -> FileIdentity | None:
     """Rewrite the header after its copy has opened the vault. Return the identity of the header file."""
     path = home.file("vault.header")
     warn(
@@ -164,24 +168,24 @@ def put_right(home: Home, in_force: InForce, engine: VaultEngine) -> Identity | 
         BestPracticeWarning,
     )
     with suppress(StoreError, OSError):  # a home that cannot be written to, or a writer at work: another time
-        engine.wait_until(Deadline(0))
+        engine.set_deadline(Deadline(0))
         with engine.writing():  # a rekey needs the lock that this holds
-            if home.identity() == in_force.identity:
+            if home.identity() == current.identity:
                 set_aside(home, "vault.header")
-                create_whole(path, encode_header(in_force.header), FAILURES)
+                create_atomically(path, encode_header(current.header), FAILURES)
                 return home.identity()
-    return in_force.identity
+    return current.identity
 
 
-def key_of_file(home: Home, header: Header) -> tuple[LockedBuffer, LockedBuffer] | None:
+def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedBuffer, LockedBuffer] | None:
     """The key and the master key of a vault whose key file is damaged or missing; the file is written anew."""
-    found = read(home, name_of(header))
+    found = read(home, format_copy_name(header))
     if found is None or found[0] != header or len(found[1].view) != KEY_BYTES:
         return None
     key = found[1]
     master = unwrap(header, key)
-    in_force = home.read()
-    if master is None or in_force is None or in_force.header != header:  # a rekey removes the files one by one
+    current = home.read()
+    if master is None or current is None or current.header != header:  # a rekey removes the files one by one
         key.wipe()
         return None
     path = home.file(header.key_file)
@@ -195,12 +199,16 @@ def key_of_file(home: Home, header: Header) -> tuple[LockedBuffer, LockedBuffer]
     return key, master
 
 
-def key_of_store(home: Home, store: Store, header: Header, terms: Terms) -> Flow[LockedBuffer | None]:
+def recover_stored_key(
+    home: VaultDirectory, store: Store, header: VaultHeader, terms: Terms
+) -> Flow[LockedBuffer | None]:
     """The key that a store should have, and has lost, if the store can open the copy of it."""
-    found: tuple[Header, LockedBuffer] | None = yield Work(lambda: read(home, name_of(header)), terms.deadline)
+    found: tuple[VaultHeader, LockedBuffer] | None = yield Work(
+        lambda: read(home, format_copy_name(header)), terms.deadline
+    )
     if found is None or found[0] != header or not len(found[1].view):
         return None
-    own = yield from _own_key(store, terms)
+    own = yield from _read_records_key(store, terms)
     if own is None:
         return None
     try:
@@ -209,7 +217,7 @@ def key_of_store(home: Home, store: Store, header: Header, terms: Terms) -> Flow
         own.wipe()
 
 
-def set_aside(home: Home, name: str) -> str | None:
+def set_aside(home: VaultDirectory, name: str) -> str | None:
     """Move a damaged file out of the way; returns its new path, or ``None`` if there is no such file.
 
     Raises:
@@ -219,31 +227,31 @@ def set_aside(home: Home, name: str) -> str | None:
 
     if not home.has(name):
         return None
-    directory = home.file(_ASIDE)
+    directory = home.file(_DAMAGED_FOLDER)
     make_directory(directory, FAILURES)
     path = f"{directory}{os.sep}{time.strftime('%Y%m%dT%H%M%S')}-{os.urandom(2).hex()}-{name}"
     replace(home.file(name), path)
     return path
 
 
-def aside(home: Home) -> str | None:
+def find_damaged_folder(home: VaultDirectory) -> str | None:
     """The folder with damaged files, if there are any."""
-    path = home.file(_ASIDE)
+    path = home.file(_DAMAGED_FOLDER)
     return path if os.path.isdir(path) and os.listdir(path) else None
 
 
 # --- within -------------------------------------------------------------------------------------
 
 
-def _own_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:
+def _read_records_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:
     digits = yield from store.get(Ref(VAULT, RECORDS), terms)
     if digits is None:
         return None
     with digits.lease() as view:
-        return of_digits(view)
+        return decode_hex_key(view)
 
 
-def _written(path: str) -> int:
+def _read_mtime(path: str) -> int:
     try:
         return os.stat(path).st_mtime_ns
     except OSError:

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ...errors import CorruptError, StoreError, UnavailableError
 from ...flow import Deadline, forks
-from ...flow.undivided import undivided
+from ...flow.undivided import fork_guard
 from ...model.locked import LockedBuffer
 from ...transports.files.private import check_private, create_private
-from .translate import FAILURES, REPAIR, translate
+from .translate import FAILURES, REPAIR_HINT, translate
 from .wire import STORE
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ Row: TypeAlias = tuple[Any, ...]
 _APPLICATION = 0x66775661  # "fwVa"
 _SCHEMA_VERSION = 1
 
-_LONGEST_PAUSE = 0.005  # seconds between two tries for a lock
+_MAX_BACKOFF = 0.005  # seconds between two tries for a lock
 
 _SCHEMA = """
 create table vault (identity text not null, revision integer not null) strict;
@@ -56,15 +56,15 @@ class VaultEngine:
 
     def __init__(self, path: str, key: LockedBuffer | None, deadline: Deadline) -> None:
         self.path = path
-        self._own = False  # whether there is a connection, and it is this process's
+        self._owns_connection = False  # whether there is a connection, and it is this process's
         self.collected = False
         self._busy = BusyHandler(deadline)
         forks.reset_in_child(self)
-        with undivided:
+        with fork_guard:
             self._connect(key)
 
     def _connect(self, key: LockedBuffer | None) -> None:
-        if undivided.broken:
+        if fork_guard.broken:
             raise UnavailableError.for_now(
                 "this process was forked during a vault operation, so it cannot use the vault",
                 hint="use multiprocessing's forkserver or spawn start method, or exec a new program after forking",
@@ -73,11 +73,11 @@ class VaultEngine:
         while _unclosed:
             _unclosed.pop().close(True)
         self._connection = _connect(self.path)
-        self._own = True
+        self._owns_connection = True
         self._connection.set_busy_handler(self._busy)
         try:
             # `can_cache`: apsw keeps statements for reuse, and this one holds the key.
-            # A raw key skips the engine's own derivation; `database_key` has derived it.
+            # A raw key skips the engine's own derivation; `derive_database_key` has derived it.
             if key is not None:
                 self._connection.execute("pragma cipher='chacha20'")
                 self._connection.execute(f"pragma key='raw:{key.view.hex()}'", can_cache=False)
@@ -86,27 +86,27 @@ class VaultEngine:
                 "pragma fullfsync=on; pragma checkpoint_fullfsync=on;"  # for macOS, see `flush_file`
                 "pragma temp_store=memory; pragma trusted_schema=off; pragma cell_size_check=on"
             ).fetchall()  # apsw runs a statement only when the rows of the one before it are fetched
-        except imported_apsw().Error as error:
-            raise self._translated(error) from None
+        except import_apsw().Error as error:
+            raise self._translate(error) from None
 
     @classmethod
     def create(cls, path: str, key: LockedBuffer, identity: str, deadline: Deadline) -> VaultEngine:
         """Make the file, which must not exist, and its tables."""
-        imported_apsw()  # while there is nothing to clean up
+        import_apsw()  # while there is nothing to clean up
         try:
             create_private(path, b"", FAILURES)  # SQLite would make it 0644; its journal copies the mode
         except FileExistsError as error:
             raise translate(error, path) from None
-        return cls._made(path, key, identity, deadline)
+        return cls._initialize(path, key, identity, deadline)
 
     @classmethod
     def in_memory(cls, identity: str) -> VaultEngine:
         """The same without a file, and without encryption."""
-        return cls._made(":memory:", None, identity, Deadline(None))
+        return cls._initialize(":memory:", None, identity, Deadline(None))
 
     @classmethod
-    def _made(cls, path: str, key: LockedBuffer | None, identity: str, deadline: Deadline) -> VaultEngine:
-        with undivided:
+    def _initialize(cls, path: str, key: LockedBuffer | None, identity: str, deadline: Deadline) -> VaultEngine:
+        with fork_guard:
             engine = cls(path, key, deadline)
             engine.execute("pragma auto_vacuum=full")  # before the first table, or not at all
             with engine.writing():
@@ -128,10 +128,10 @@ class VaultEngine:
         for companion in (f"{path}-journal", f"{path}-wal"):  # SQLite opens these too, and would wait at a named pipe
             with suppress(FileNotFoundError):
                 check_private(companion, FAILURES)
-        with undivided:
-            return cls(path, key, deadline)._checked(identity)
+        with fork_guard:
+            return cls(path, key, deadline)._verify(identity)
 
-    def _checked(self, identity: str) -> VaultEngine:
+    def _verify(self, identity: str) -> VaultEngine:
         try:
             # An empty file opens as a new database with any key; only our own marks show that it is a vault.
             marks = self.value("pragma application_id"), self.value("pragma user_version")
@@ -139,26 +139,26 @@ class VaultEngine:
                 if marks[0] == _APPLICATION and marks[1] > _SCHEMA_VERSION:
                     from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
 
-                    StoredFormat("the vault's database", _SCHEMA_VERSION).checked(marks[1], STORE)
-                raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR, store=STORE)
+                    StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(marks[1], STORE)
+                raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)
             if self.value("select identity from vault") != identity:
-                raise CorruptError(f"{self.path} belongs to a different vault", hint=REPAIR, store=STORE)
+                raise CorruptError(f"{self.path} belongs to a different vault", hint=REPAIR_HINT, store=STORE)
         except BaseException:
             self.close()
             raise
         return self
 
-    def wait_until(self, deadline: Deadline) -> None:
+    def set_deadline(self, deadline: Deadline) -> None:
         """From now on, wait until ``deadline`` for locks that other processes hold."""
         self._busy.deadline = deadline
 
     def execute(self, sql: str, values: Row = ()) -> list[Row]:
-        if not self._own:
-            raise _belongs_to_parent()
+        if not self._owns_connection:
+            raise _make_forked_error()
         try:
             return self._connection.execute(sql, values).fetchall()
-        except imported_apsw().Error as error:
-            raise self._translated(error) from None
+        except import_apsw().Error as error:
+            raise self._translate(error) from None
 
     def value(self, sql: str, values: Row = ()) -> Any:
         """The first column of the first row, or ``None``."""
@@ -175,31 +175,31 @@ class VaultEngine:
     @contextmanager
     def writing(self) -> Iterator[None]:
         """One transaction, the only writer from its start; committed at the end of the block, or rolled back."""
-        self._undo()  # Ctrl-C may have come before the block of an earlier one
+        self._rollback()  # Ctrl-C may have come before the block of an earlier one
         try:
             # Nothing is locked while this waits for another process, so a fork need not wait for it (`BusyHandler`).
-            self._busy.divisible = True
+            self._busy.allows_fork = True
             try:
                 self.execute("begin immediate")
             finally:
-                self._busy.divisible = False
+                self._busy.allows_fork = False
             yield
             self.execute("commit")
         except BaseException:
-            self._undo()
+            self._rollback()
             raise
 
     @contextmanager
     def reading(self) -> Iterator[None]:
         """Several reads of the same state."""
-        self._undo()  # see `writing`
+        self._rollback()  # see `writing`
         try:
             self.execute("begin")
             yield
         finally:
-            self._undo()
+            self._rollback()
 
-    def damage(self) -> Iterable[str]:
+    def list_damage(self) -> Iterable[str]:
         """The defects of the file.  All of it is read, and every page is authenticated as it is read.
 
         ``auto_vacuum`` leaves no free pages, so every page belongs to a table and is visited.
@@ -207,8 +207,8 @@ class VaultEngine:
         return [str(row[0]) for row in self.execute("pragma integrity_check") if row[0] != "ok"]
 
     def close(self) -> None:
-        if self._own:
-            with undivided:
+        if self._owns_connection:
+            with fork_guard:
                 self._connection.close(True)  # True: a forced close raises nothing
 
     def after_fork(self) -> None:
@@ -216,27 +216,27 @@ class VaultEngine:
 
         Closing it, or letting Python collect it, would roll back on disk what the parent is writing.
         """
-        if self._own:
-            self._own = False
-            _keep(self._connection)
+        if self._owns_connection:
+            self._owns_connection = False
+            _leak(self._connection)
 
     def __del__(self) -> None:
         self.collected = True
         try:
-            if self._own and undivided.try_enter():  # at any moment, on any thread: it must not wait
+            if self._owns_connection and fork_guard.try_enter():  # at any moment, on any thread: it must not wait
                 self._connection.close(True)
-                undivided.leave()
-            elif self._own:
+                fork_guard.leave()
+            elif self._owns_connection:
                 _unclosed.append(self._connection)
         except (AttributeError, TypeError):  # the interpreter ends, and has cleared the modules
             return
 
-    def _undo(self) -> None:
-        if self._own and self._connection.in_transaction:
+    def _rollback(self) -> None:
+        if self._owns_connection and self._connection.in_transaction:
             with suppress(Exception):  # the error to report is the one that made the transaction fail
                 self._connection.execute("rollback")
 
-    def _translated(self, error: apsw.Error) -> StoreError:
+    def _translate(self, error: apsw.Error) -> StoreError:
         return translate(error, self.path, self._connection.system_errno)
 
 
@@ -249,7 +249,7 @@ class BusyHandler:
 
     def __init__(self, deadline: Deadline) -> None:
         self.deadline = deadline
-        self.divisible = False  # whether this process may fork while it waits
+        self.allows_fork = False  # whether this process may fork while it waits
 
     def __call__(self, tries: int) -> bool:
         if self.deadline.passed:
@@ -257,16 +257,16 @@ class BusyHandler:
         import random  # 3 ms at start-up, for a rare case
 
         # soon, because a commit takes less than a millisecond, and not all processes at the same moment
-        pause = min(_LONGEST_PAUSE, 0.0002 * (tries + 1)) * (0.5 + random.random())  # noqa: S311
-        if not (self.divisible and undivided.outermost):
+        pause = min(_MAX_BACKOFF, 0.0002 * (tries + 1)) * (0.5 + random.random())  # noqa: S311
+        if not (self.allows_fork and fork_guard.outermost):
             time.sleep(pause)
             return True
         process = os.getpid()
-        undivided.leave()
+        fork_guard.leave()
         try:
             time.sleep(pause)
         finally:
-            undivided.enter()
+            fork_guard.enter()
         return os.getpid() == process  # else a signal handler forked, and this is the child
 
 
@@ -274,35 +274,35 @@ class BusyHandler:
 _unclosed: list[apsw.Connection] = []
 
 
-def _keep(connection: apsw.Connection) -> None:
+def _leak(connection: apsw.Connection) -> None:
     """Let Python never collect a connection."""
     import ctypes
 
     ctypes.pythonapi.Py_IncRef(ctypes.py_object(connection))
 
 
-def _keep_unclosed() -> None:
+def _leak_unclosed() -> None:
     while _unclosed:
-        _keep(_unclosed.pop())
+        _leak(_unclosed.pop())
 
 
-def _prepare() -> None:
-    """Import what `_keep` needs: it takes 1.4 ms, which only a program that forks pays."""
+def _prepare_for_fork() -> None:
+    """Import what `_leak` needs: it takes 1.4 ms, which only a program that forks pays."""
     import ctypes  # noqa: F401
 
 
-forks.call_in_parent(_prepare)
-forks.call_in_child(_keep_unclosed)
+forks.call_before_fork(_prepare_for_fork)
+forks.call_in_child(_leak_unclosed)
 
 
-def _belongs_to_parent() -> UnavailableError:
+def _make_forked_error() -> UnavailableError:
     return UnavailableError.for_now(
         "this operation was started in the parent process, before the fork", hint="retry the call", store=STORE
     )
 
 
 def _connect(path: str) -> apsw.Connection:
-    apsw = imported_apsw()
+    apsw = import_apsw()
     try:
         # NOFOLLOW: a symbolic link in the file's place must not lead elsewhere.
         flags = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_NOFOLLOW
@@ -311,7 +311,7 @@ def _connect(path: str) -> apsw.Connection:
         raise translate(error, path) from None
 
 
-def imported_apsw() -> Any:
+def import_apsw() -> Any:
     """The engine's module.
 
     Raises:
@@ -323,13 +323,13 @@ def imported_apsw() -> Any:
         apsw = None  # type: ignore[assignment]
     # Plain `apsw` has the same module name, and would write everything unencrypted, without an error.
     if not hasattr(apsw, "mc_version"):
-        from ...model.installation import replacing
+        from ...model.installation import format_replace_hint
 
         raise UnavailableError(
             "the vault requires the apsw-sqlite3mc package, which is not installed"
             if apsw is None
             else "the installed apsw package does not support encryption",
-            hint=replacing("apsw", "apsw-sqlite3mc"),
+            hint=format_replace_hint("apsw", "apsw-sqlite3mc"),
             store=STORE,
         )
     return apsw

@@ -1,4 +1,4 @@
-"""`Entries`: the vault's rows, read and written inside a transaction."""
+"""`VaultEntries`: the vault's rows, read and written inside a transaction."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ...model import Ref, Secret
 from ...model.ref import TEAM, VAULT
 from ..store import VERSIONS_KEPT
 from .engine import VaultEngine
-from .wire import RECORDS, STORE, Sealer
+from .wire import RECORDS, STORE, ValueCipher
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -20,22 +20,24 @@ if TYPE_CHECKING:
     from ...flow.progress import OnProgress
     from ...model import Info, Version
     from ..abilities import Former, Formers
-    from .salvage import Lost
+    from .salvage import LostValue
 
     Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
     Versions: TypeAlias = list[Version]
-    Places: TypeAlias = list[tuple[Ref, int, int, int]]
+    VersionRows: TypeAlias = list[tuple[Ref, int, int, int]]
 
-_MOST_ASKED = 30_000  # names in one statement, which takes 32,766 parameters; beyond that, the whole service is read
-LONGEST_VALUE = 64 << 20  # bytes; SQLite takes up to 1 GB (SQLITE_MAX_LENGTH), with several copies in memory
+_MAX_QUERY_NAMES = (
+    30_000  # names in one statement, which takes 32,766 parameters; beyond that, the whole service is read
+)
+MAX_VALUE_SIZE = 64 << 20  # bytes; SQLite takes up to 1 GB (SQLITE_MAX_LENGTH), with several copies in memory
 
 
-class Entries:
+class VaultEntries:
     """The entries of one vault.  Times in its rows are microseconds since 1970, UTC."""
 
-    def __init__(self, engine: VaultEngine, sealer: Sealer) -> None:
+    def __init__(self, engine: VaultEngine, cipher: ValueCipher) -> None:
         self._engine = engine
-        self._sealer = sealer
+        self._cipher = cipher
 
     # --- reading ------------------------------------------------------------------------------
 
@@ -47,16 +49,16 @@ class Entries:
             ref,
         )
         if rows:
-            return self._opened(ref, *rows[0])
-        return Secret.adopt(self._sealer.own_key(ref)) if _is_own_key(ref) else None
+            return self._decrypt(ref, *rows[0])
+        return Secret.adopt(self._cipher.derive_records_key(ref)) if _is_derived_key(ref) else None
 
     def get_many(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
-        from ...model.several import Several
+        from ...model.several import PartialValues
 
         wanted = None if names is None else set(names)
         if wanted is not None and not wanted:
-            return Several()
-        asked = () if wanted is None or len(wanted) > _MOST_ASKED else tuple(wanted)
+            return PartialValues()
+        asked = () if wanted is None or len(wanted) > _MAX_QUERY_NAMES else tuple(wanted)
         only = f" and e.name in ({','.join('?' * len(asked))})" if asked else ""
         # always one statement, so that the values are a consistent snapshot
         rows = self._engine.execute(
@@ -65,20 +67,20 @@ class Entries:
             f" where e.service = ?{only} order by e.name",
             (service, *asked),
         )
-        found: Several[Secret] = Several()
+        found: PartialValues[Secret] = PartialValues()
         for name, *row in rows:
             if wanted is None or name in wanted:
                 try:
-                    found[name] = self._opened(Ref(service, name), *row)
+                    found[name] = self._decrypt(Ref(service, name), *row)
                 except CorruptError as error:  # the other entries are still readable
                     found.unreadable[name] = error
         return found
 
     def get_each(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
         """Read entries one after the other, so that a damaged page costs only the entries on it; else as `get_many`."""
-        from ...model.several import Several
+        from ...model.several import PartialValues
 
-        found: Several[Secret] = Several()
+        found: PartialValues[Secret] = PartialValues()
         for name in self.states(service) if names is None else names:
             try:
                 value = self.get(Ref(service, name))
@@ -100,7 +102,7 @@ class Entries:
             " where ?1 is null or service = ?1 order by service, name",
             (service,),
         )
-        return [Info(owner, name, STORE, *map(moment_or_none, times)) for owner, name, *times in rows]
+        return [Info(owner, name, STORE, *map(from_optional_microseconds, times)) for owner, name, *times in rows]
 
     def list_names(self, service: str, prefix: str) -> Sequence[str]:
         """The names that begin with a prefix; only those rows are read."""
@@ -114,7 +116,9 @@ class Entries:
         return int(self._engine.value("select count(*) from entries"))
 
     def expiry(self, ref: Ref) -> datetime | None:
-        return moment_or_none(self._engine.value("select expires from entries where service = ? and name = ?", ref))
+        return from_optional_microseconds(
+            self._engine.value("select expires from entries where service = ? and name = ?", ref)
+        )
 
     def modified(self, ref: Ref) -> int:
         """The time of the entry's last write; 0 if there is none."""
@@ -152,13 +156,13 @@ class Entries:
             " where v.service = ? and v.name = ? order by v.number",
             ref,
         )
-        return [Version(number, moment(written), bool(current)) for number, written, current in rows]
+        return [Version(number, from_microseconds(written), bool(current)) for number, written, current in rows]
 
     def get_version(self, ref: Ref, number: int) -> Secret | None:
         rows = self._engine.execute(
             "select revision, sealed from versions where service = ? and name = ? and number = ?", (*ref, number)
         )
-        return self._opened(ref, *rows[0]) if rows else None
+        return self._decrypt(ref, *rows[0]) if rows else None
 
     def former(self, service: str, names: Sequence[str], *, latest: bool = False) -> Formers:
         """Return the previous versions of these entries; with ``latest``, their current versions too."""
@@ -166,7 +170,7 @@ class Entries:
 
         wanted = set(names)
         found: Formers = []
-        for name, number, revision, written, sealed in self._engine.execute(
+        for name, number, revision, written, ciphertext in self._engine.execute(
             "select v.name, v.number, v.revision, v.written, v.sealed"
             " from versions v join entries e using (service, name)"
             " where v.service = ?1 and (?2 or v.revision <> e.revision) order by v.name, v.number",
@@ -174,10 +178,10 @@ class Entries:
         ):
             if name in wanted:
                 try:
-                    value: Secret | None = self._opened(Ref(service, name), revision, sealed)
+                    value: Secret | None = self._decrypt(Ref(service, name), revision, ciphertext)
                 except CorruptError:
                     value = None
-                found.append((name, Version(number, moment(written), False), value))
+                found.append((name, Version(number, from_microseconds(written), False), value))
         return found
 
     # --- writing ------------------------------------------------------------------------------
@@ -198,7 +202,7 @@ class Entries:
             kept: how many versions there may be then; the oldest go.
         """
         revision = self._next_revision()
-        sealed = self._sealed(ref, revision, value)
+        ciphertext = self._encrypt(ref, revision, value)
         now = time.time_ns() // 1000
         number = self._engine.value(
             "select coalesce(max(number), 0) + 1 from versions where service = ? and name = ?", ref
@@ -206,11 +210,11 @@ class Entries:
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?3, ?4, ?5)"
             " on conflict do update set modified = ?3, expires = ?4, revision = ?5",
-            (*ref, now, microseconds_of(expires), revision),
+            (*ref, now, to_microseconds(expires), revision),
         )
         self._engine.execute(
             "insert into versions values (?, ?, ?, ?, ?, ?)",
-            (*ref, number, revision, now if written is None else written, sealed),
+            (*ref, number, revision, now if written is None else written, ciphertext),
         )
         self._prune(ref, number, kept)
 
@@ -224,7 +228,7 @@ class Entries:
         if not rows:
             return  # another program has just deleted the entry
         present, number, now = rows[0]
-        moment, last = microseconds_of(since) or now, number + len(former)
+        moment, last = to_microseconds(since) or now, number + len(former)
         self._engine.execute(
             "update versions set number = ?, written = ? where service = ? and name = ? and revision = ?",
             (last, moment, *ref, present),
@@ -234,7 +238,7 @@ class Entries:
             revision = self._next_revision()
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, at, revision, microseconds_of(written) or moment, self._sealed(ref, revision, value)),
+                (*ref, at, revision, to_microseconds(written) or moment, self._encrypt(ref, revision, value)),
             )
         self._prune(ref, last)
 
@@ -247,7 +251,7 @@ class Entries:
         self._engine.execute("delete from versions where service = ? and name = ?", ref)
         return True
 
-    def copy_to(self, other: Entries, progress: OnProgress) -> None:
+    def copy_to(self, other: VaultEntries, progress: OnProgress) -> None:
         """Copy every row to an empty vault, and seal each value with that vault's key."""
         from ...flow.progress import Progress
 
@@ -257,49 +261,54 @@ class Entries:
             engine.execute("insert into entries values (?, ?, ?, ?, ?, ?)", row)
         rows = self._rows()
         for done, (ref, number, revision, written) in enumerate(rows, 1):
-            value = self._opened(ref, revision, self._sealed_at(ref, number))
-            sealed = other._sealed(ref, revision, value)
+            value = self._decrypt(ref, revision, self._read_ciphertext(ref, number))
+            ciphertext = other._encrypt(ref, revision, value)
             value.wipe()
-            engine.execute("insert into versions values (?, ?, ?, ?, ?, ?)", (*ref, number, revision, written, sealed))
+            engine.execute(
+                "insert into versions values (?, ?, ?, ?, ?, ?)", (*ref, number, revision, written, ciphertext)
+            )
             progress(Progress("re-encrypting secrets", done, len(rows)))
 
     # --- checking -----------------------------------------------------------------------------
 
-    def damage(self) -> Iterator[str]:
-        """Opens every value; yields a sentence for each that cannot be read.  See `lost` for those that are gone."""
+    def list_damage(self) -> Iterator[str]:
+        """Opens every value; yields a sentence for each that cannot be read.
+
+        See `list_lost` for those that are gone.
+        """
         try:
             with self._engine.reading():
-                yield from self._found()
+                yield from self._scan_for_damage()
         except StoreError as error:
             yield str(error)
 
-    def lost(self) -> Sequence[Lost]:
+    def list_lost(self) -> Sequence[LostValue]:
         """Return the entries whose current value was lost to damage."""
-        from .salvage import lost_in
+        from .salvage import find_lost_entries
 
-        return lost_in(self._engine)
+        return find_lost_entries(self._engine)
 
     # --- within -------------------------------------------------------------------------------
 
-    def _found(self) -> Iterator[str]:
-        yield from self._engine.damage()
+    def _scan_for_damage(self) -> Iterator[str]:
+        yield from self._engine.list_damage()
         for ref, number, revision, _ in self._rows():
             try:
-                self._opened(ref, revision, self._sealed_at(ref, number)).wipe()
+                self._decrypt(ref, revision, self._read_ciphertext(ref, number)).wipe()
             except CorruptError as error:
                 yield str(error)
 
     def _prune(self, ref: Ref, last: int, kept: int = VERSIONS_KEPT) -> None:
         self._engine.execute("delete from versions where service = ? and name = ? and number <= ?", (*ref, last - kept))
 
-    def _rows(self) -> Places:
+    def _rows(self) -> VersionRows:
         """Every version's entry, number, revision and time; the values are read one at a time."""
         rows = self._engine.execute(
             "select service, name, number, revision, written from versions order by service, name, number"
         )
         return [(Ref(service, name), number, revision, written) for service, name, number, revision, written in rows]
 
-    def _sealed_at(self, ref: Ref, number: int) -> Any:
+    def _read_ciphertext(self, ref: Ref, number: int) -> Any:
         return self._engine.value(
             "select sealed from versions where service = ? and name = ? and number = ?", (*ref, number)
         )
@@ -307,28 +316,28 @@ class Entries:
     def _next_revision(self) -> int:
         return int(self._engine.value("update vault set revision = revision + 1 returning revision"))
 
-    def _sealed(self, ref: Ref, revision: int, value: Secret) -> bytes:
+    def _encrypt(self, ref: Ref, revision: int, value: Secret) -> bytes:
         view = value.bytes
         try:
             check_length(ref, view)
-            sealed = self._sealer.seal(ref, revision, view)
+            ciphertext = self._cipher.encrypt(ref, revision, view)
         finally:
             view.release()
         # An asyncio caller that gave up wipes the value while this thread still uses it, so zeros may have been sealed.
         # In that case this raises, and the transaction is rolled back.
         value.bytes.release()
-        return sealed
+        return ciphertext
 
-    def _opened(self, ref: Ref, revision: int, sealed: bytes | None, expires: int | None = None) -> Secret:
-        return Secret.adopt(self._sealer.open(ref, revision, sealed or b""), moment_or_none(expires))
+    def _decrypt(self, ref: Ref, revision: int, ciphertext: bytes | None, expires: int | None = None) -> Secret:
+        return Secret.adopt(self._cipher.decrypt(ref, revision, ciphertext or b""), from_optional_microseconds(expires))
 
 
-def _is_own_key(ref: Ref) -> bool:
+def _is_derived_key(ref: Ref) -> bool:
     """Return whether this names a key that the vault derives instead of storing. A team's records have their own."""
     return ref.name.rpartition("/")[2] == RECORDS and ref.service in (VAULT, TEAM)
 
 
-def microseconds_of(moment: datetime | None) -> int | None:
+def to_microseconds(moment: datetime | None) -> int | None:
     if moment is None:
         return None
     from datetime import UTC, datetime, timedelta
@@ -336,11 +345,11 @@ def microseconds_of(moment: datetime | None) -> int | None:
     return (moment - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(microseconds=1)
 
 
-def moment_or_none(microseconds: int | None) -> datetime | None:
-    return None if microseconds is None else moment(microseconds)
+def from_optional_microseconds(microseconds: int | None) -> datetime | None:
+    return None if microseconds is None else from_microseconds(microseconds)
 
 
-def moment(microseconds: int) -> datetime:
+def from_microseconds(microseconds: int) -> datetime:
     from datetime import UTC, datetime, timedelta
 
     try:
@@ -350,10 +359,10 @@ def moment(microseconds: int) -> datetime:
 
 
 def check_length(ref: Ref, view: memoryview) -> None:
-    """Raise `TooLongError` for a value above `LONGEST_VALUE`."""
-    if len(view) > LONGEST_VALUE:
+    """Raise `TooLongError` for a value above `MAX_VALUE_SIZE`."""
+    if len(view) > MAX_VALUE_SIZE:
         raise TooLongError(
-            f"the value is longer than {LONGEST_VALUE >> 20} MiB",
+            f"the value is longer than {MAX_VALUE_SIZE >> 20} MiB",
             hint="keep the data in an encrypted file, and store only that file's key",
             store=STORE,
             service=ref.service,

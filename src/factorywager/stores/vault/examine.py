@@ -6,18 +6,18 @@ from typing import TYPE_CHECKING
 
 from ...errors import CorruptError, FactoryWagerError, LockedError
 from ...flow import Flow, Work
-from ...model.ref import typed
+from ...model.ref import format_ref_arguments
 from ..abilities import Diagnosis
 from ..store import Terms
 from . import copies, strays
 from .access import VaultAccess
 from .admin import VaultAdmin
-from .entries import Entries
-from .home import Home
-from .translate import REPAIR
+from .entries import VaultEntries
+from .home import VaultDirectory
+from .translate import REPAIR_HINT
 
 if TYPE_CHECKING:
-    from .salvage import Lost
+    from .salvage import LostValue
 
 
 def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
@@ -26,7 +26,7 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     try:
         status = yield from VaultAdmin(access).status(terms)
         findings.append(Diagnosis("ok", "path", status.path))
-        aside = copies.aside(access.home)
+        aside = copies.find_damaged_folder(access.home)
         if aside is not None:
             hint = "delete it once you have recovered all your secrets"
             findings.append(
@@ -39,14 +39,14 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
             return findings
         findings.append(Diagnosis("ok", "key mode", str(status.mode)))
         # reading the header has checked the directory, opening checks the other files
-        damage = yield from contents(access, terms)
+        damage = yield from examine_contents(access, terms)
         findings.append(Diagnosis("ok", "permissions", "only you can access the vault's files"))
         findings += damage
         if not damage:
             count = yield from access.read(lambda entries: entries.count(), terms, 0)
             entries = "1 secret" if count == 1 else f"{count} secrets"
             findings.append(Diagnosis("ok", "contents", f"{entries}, integrity check passed"))
-        findings += yield Work(lambda: _others(access.home), terms.deadline)
+        findings += yield Work(lambda: _examine_stray_databases(access.home), terms.deadline)
     except LockedError as error:
         findings.append(Diagnosis("note", "vault", str(error), error.hint))
     except FactoryWagerError as error:
@@ -54,31 +54,31 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     return findings
 
 
-def contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
+def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     """The damaged and the lost contents of a vault.
 
     Raises:
         StoreError: the vault cannot be opened.
     """
 
-    def look(entries: Entries) -> tuple[list[str], list[Lost]]:
-        damage = list(entries.damage())
-        return damage, [] if damage else [*entries.lost()]
+    def look(entries: VaultEntries) -> tuple[list[str], list[LostValue]]:
+        damage = list(entries.list_damage())
+        return damage, [] if damage else [*entries.list_lost()]
 
-    nothing: tuple[list[str], list[Lost]] = ([], [])
+    nothing: tuple[list[str], list[LostValue]] = ([], [])
     damage, lost = yield from access.read(look, terms, nothing)
     if (yield Work(lambda: copies.is_damaged(access.home), terms.deadline)):
         damage.append("the spare copy of the vault's header is damaged")
     return [
-        *(Diagnosis("problem", "contents", found, REPAIR, True) for found in damage),
-        *(Diagnosis("problem", "contents", f"{each.ref} has no value", remedy(each), True) for each in lost),
+        *(Diagnosis("problem", "contents", found, REPAIR_HINT, True) for found in damage),
+        *(Diagnosis("problem", "contents", f"{each.ref} has no value", suggest_recovery(each), True) for each in lost),
     ]
 
 
-def _others(home: Home) -> list[Diagnosis]:
+def _examine_stray_databases(home: VaultDirectory) -> list[Diagnosis]:
     """The databases beside the one in force."""
     in_force = home.read()
-    names = [] if in_force is None else strays.found(home, in_force.header)
+    names = [] if in_force is None else strays.find_strays(home, in_force.header)
     return [
         Diagnosis(
             "note",
@@ -90,9 +90,9 @@ def _others(home: Home) -> list[Diagnosis]:
     ]
 
 
-def remedy(lost: Lost) -> str:
+def suggest_recovery(lost: LostValue) -> str:
     """The hint for an entry whose value is lost."""
-    entry = typed(lost.ref)
+    entry = format_ref_arguments(lost.ref)
     if lost.versions:
         return f"run `fw restore --store vault {entry} {max(lost.versions)}` to restore the previous version"
     return f"run `fw set --store vault {entry}` to set it again"

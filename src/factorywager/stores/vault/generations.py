@@ -12,23 +12,23 @@ from typing import TYPE_CHECKING
 
 from ...errors import CorruptError, StoreError
 from ...flow import Deadline, Flow, Work
-from ...flow.progress import OnProgress, ignore
+from ...flow.progress import OnProgress, ignore_progress
 from ...model.locked import LockedBuffer
 from . import copies, salvage, strays
-from .access import Moved, VaultAccess
+from .access import ReopenNeeded, VaultAccess
 from .engine import VaultEngine
-from .entries import Entries
-from .home import Home, InForce
-from .keys import Ask
+from .entries import VaultEntries
+from .home import CurrentHeader, VaultDirectory
+from .keys import PassphrasePrompt
 from .pages import DamagedDatabase
-from .salvage import Saved
-from .wire import Header, Mode, Sealer, database_key, new_identity, random_key, wrap
+from .salvage import RepairResult
+from .wire import Mode, ValueCipher, VaultHeader, derive_database_key, new_identity, random_key, wrap
 
 if TYPE_CHECKING:
     from ..store import Terms
 
 
-def create(access: VaultAccess, mode: Mode, terms: Terms, ask: Ask | None = None) -> Flow[bool]:
+def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[bool]:
     """Make a vault, and open it; ``False`` if another process was faster.
 
     Args:
@@ -38,7 +38,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: Ask | None = None
     yield Work(home.prepare, terms.deadline)
     access.keys.pin.check_new(mode)
     blank, key = yield from access.keys.make(new_identity(), mode, terms, ask, after=None)
-    header, master = yield from _forge(access, blank, key, terms, made=False)
+    header, master = yield from _prepare_generation(access, blank, key, terms, made=False)
     failed = False
 
     def work() -> bool:
@@ -47,7 +47,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: Ask | None = None
             _make_database(home, header, master, terms.deadline).close()
             first = home.commit_first(header)
         except BaseException:
-            failed = _withdraw(home, header)
+            failed = _discard_generation(home, header)
             raise
         if not first:
             home.remove(header.generation)
@@ -62,7 +62,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: Ask | None = None
     if not first:
         yield from access.keys.withdraw(header, terms)
         return False
-    access.keys.pin.changed(mode)
+    access.keys.pin.record_change(mode)
     yield from _adopt(access, header, master, terms)
     return True
 
@@ -71,9 +71,9 @@ def rekey(
     access: VaultAccess,
     mode: Mode | None,
     terms: Terms,
-    ask: Ask | None = None,
+    ask: PassphrasePrompt | None = None,
     key_file: str | None = None,
-    progress: OnProgress = ignore,
+    progress: OnProgress = ignore_progress,
 ) -> Flow[None]:
     """Change the vault's master key, and encrypt every page and value anew; the old key then opens nothing.
 
@@ -88,24 +88,24 @@ def rekey(
         ConflictError: the new key would be the present one, or one that exists already.
     """
     while True:
-        before = yield from _in_force(access, terms)
-        yield Work(lambda: strays.refuse(access.home, before), terms.deadline)  # noqa: B023
+        before = yield from _open_current_header(access, terms)
+        yield Work(lambda: strays.reject_conflicting_copies(access.home, before), terms.deadline)  # noqa: B023
         into = mode or before.mode
         blank, key = yield from access.keys.make(before.vault, into, terms, ask, key_file=key_file, after=before)
-        header, master = yield from _forge(access, blank, key, terms, made=True)
+        header, master = yield from _prepare_generation(access, blank, key, terms, made=True)
         failed = False
 
-        def work() -> list[Header]:
+        def work() -> list[VaultHeader]:
             nonlocal failed
             try:
                 return _replace(access, before, header, master, terms.deadline, progress)  # noqa: B023
             except BaseException:
-                failed = _withdraw(access.home, header)  # noqa: B023
+                failed = _discard_generation(access.home, header)  # noqa: B023
                 raise
 
         try:
-            stale: list[Header] = yield Work(work, terms.deadline)
-        except Moved:  # another process has rekeyed it first
+            stale: list[VaultHeader] = yield Work(work, terms.deadline)
+        except ReopenNeeded:  # another process has rekeyed it first
             yield from access.keys.withdraw(header, terms)
             continue
         except StoreError:
@@ -115,76 +115,78 @@ def rekey(
             raise
         for old in stale:
             yield from access.keys.remove(old, terms)
-        access.keys.pin.changed(into)
+        access.keys.pin.record_change(into)
         yield from _adopt(access, header, master, terms)
         return
 
 
 def repair(
-    access: VaultAccess, terms: Terms, progress: OnProgress = ignore, *, rehearsing: bool = False
-) -> Flow[Saved]:
+    access: VaultAccess, terms: Terms, progress: OnProgress = ignore_progress, *, dry_run: bool = False
+) -> Flow[RepairResult]:
     """Save what can be read of a damaged vault; the damaged files are moved aside.  The way it is opened stays.
 
     Args:
-        rehearsing: find out only.
+        dry_run: find out only.
 
     Raises:
         Moved: there has never been a vault.
         StoreError: nothing can be saved, because the vault cannot be opened.
     """
     while True:
-        in_force: InForce | None = yield Work(access.home.read, terms.deadline)
-        if in_force is None:
-            raise Moved
-        key, master = yield from access.keys.both(in_force.header, terms)
+        current: CurrentHeader | None = yield Work(access.home.read, terms.deadline)
+        if current is None:
+            raise ReopenNeeded
+        key, master = yield from access.keys.open_with_wrapping_key(current.header, terms)
         try:
-            return (yield from _repaired(access, in_force.header, key, master, terms, progress, rehearsing=rehearsing))
-        except Moved:  # another process has rekeyed it meanwhile
+            return (
+                yield from _repair_generation(access, current.header, key, master, terms, progress, dry_run=dry_run)
+            )
+        except ReopenNeeded:  # another process has rekeyed it meanwhile
             continue
         finally:
             key.wipe()
             master.wipe()
 
 
-def _repaired(
+def _repair_generation(
     access: VaultAccess,
-    before: Header,
+    before: VaultHeader,
     key: LockedBuffer,
     master: LockedBuffer,
     terms: Terms,
     progress: OnProgress,
     *,
-    rehearsing: bool,
-) -> Flow[Saved]:
+    dry_run: bool,
+) -> Flow[RepairResult]:
     home = access.home
-    if rehearsing:
-        found = yield from _examined(access, before, master, terms)
-        return found or (yield Work(lambda: _rehearse_repair(home, before, master, terms.deadline), terms.deadline))
+    if dry_run:
+        found = yield from _summarize_if_intact(access, before, master, terms)
+        return found or (yield Work(lambda: _dry_run_repair(home, before, master, terms.deadline), terms.deadline))
     access.close()
-    yield Work(lambda: salvage.mend(home.file(before.database), master, terms.deadline), terms.deadline)
-    found = yield from _examined(access, before, master, terms)
+    yield Work(lambda: salvage.repair_pages(home.file(before.database), master, terms.deadline), terms.deadline)
+    found = yield from _summarize_if_intact(access, before, master, terms)
     if found is not None:
         yield from copies.renew(access, before, terms)
         return found
     identity = new_identity()
     own = f"vault-{identity}.key" if before.key_file == f"vault-{before.generation}.key" else before.key_file
     blank = before._replace(generation=identity, key_file=own)
-    # the same master key: what else it opens, as `Sealer.own_key` does, must not be lost too
-    header, fresh = yield from _forge(access, blank, key, terms, made=False, master=_copied(master))
+    # the same master key: what else it opens, as `ValueCipher.derive_records_key` does, must not be lost too
+    header, fresh = yield from _prepare_generation(access, blank, key, terms, made=False, master=_copy_key(master))
 
     failed = False
 
-    def work() -> Saved:
+    def work() -> RepairResult:
         nonlocal failed
         try:
             return _rebuild(access, before, master, header, fresh, terms.deadline, progress)
         except BaseException:
-            failed = _withdraw(home, header)
+            failed = _discard_generation(home, header)
             raise
 
     try:
-        saved: Saved = yield Work(work, terms.deadline)
-    except (StoreError, Moved):
+        saved: RepairResult = yield Work(work, terms.deadline)
+    except (StoreError, ReopenNeeded):
         if failed:  # see `rekey`
             yield from access.keys.withdraw(header, terms)
         raise
@@ -194,33 +196,35 @@ def _repaired(
     return saved
 
 
-def _copied(key: LockedBuffer) -> LockedBuffer:
+def _copy_key(key: LockedBuffer) -> LockedBuffer:
     copy = LockedBuffer(len(key.view))
     copy.view[:] = key.view
     return copy
 
 
-def _examined(access: VaultAccess, header: Header, master: LockedBuffer, terms: Terms) -> Flow[Saved | None]:
+def _summarize_if_intact(
+    access: VaultAccess, header: VaultHeader, master: LockedBuffer, terms: Terms
+) -> Flow[RepairResult | None]:
     """The contents of a vault that needs no repair; ``None`` if it needs one.
 
     Raises:
         Moved: it has another header now.
     """
 
-    def look() -> Saved | None:
-        with access.lent(terms.deadline) as opened:
-            if any(opened.entries.damage()):
+    def look() -> RepairResult | None:
+        with access.borrow(terms.deadline) as opened:
+            if any(opened.entries.list_damage()):
                 return None
-            lost = opened.entries.lost()
-            return Saved(opened.entries.count() - len(lost), lost)
+            lost = opened.entries.list_lost()
+            return RepairResult(opened.entries.count() - len(lost), lost)
 
-    in_force: InForce | None = yield Work(access.home.read, terms.deadline)
-    if in_force is None or in_force.header != header:
-        raise Moved
+    current: CurrentHeader | None = yield Work(access.home.read, terms.deadline)
+    if current is None or current.header != header:
+        raise ReopenNeeded
     try:
-        if not (yield from access.adopt(in_force, _copied(master), terms)):
-            raise Moved
-        found: Saved | None = yield Work(look, terms.deadline)
+        if not (yield from access.adopt(current, _copy_key(master), terms)):
+            raise ReopenNeeded
+        found: RepairResult | None = yield Work(look, terms.deadline)
     except CorruptError:
         return None
     return found
@@ -228,52 +232,56 @@ def _examined(access: VaultAccess, header: Header, master: LockedBuffer, terms: 
 
 def _rebuild(
     access: VaultAccess,
-    before: Header,
+    before: VaultHeader,
     old: LockedBuffer,
-    header: Header,
+    header: VaultHeader,
     master: LockedBuffer,
     deadline: Deadline,
     progress: OnProgress,
-) -> Saved:
+) -> RepairResult:
     """Bring what can be read into the new generation, and put that in force, while no process writes to the old one."""
     home = access.home
     access.close()
-    with _pages(home, before, old, deadline) as database:
-        in_force = home.read()
-        if in_force is None or in_force.header != before:
-            raise Moved
+    with _open_pages(home, before, old, deadline) as database:
+        current = home.read()
+        if current is None or current.header != before:
+            raise ReopenNeeded
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():
-                sealers = Sealer(before.vault, old), Sealer(header.vault, master)
-                saved = salvage.save(database, sealers[0], engine, sealers[1], progress)
+                ciphers = ValueCipher(before.vault, old), ValueCipher(header.vault, master)
+                saved = salvage.recover_rows(database, ciphers[0], engine, ciphers[1], progress)
         finally:
             engine.close()
         home.commit_over(header, before)
-    for name in (before.database, f"vault-{before.generation}.key", copies.name_of(before)):
+    for name in (before.database, f"vault-{before.generation}.key", copies.format_copy_name(before)):
         copies.set_aside(home, name)
     home.remove(before.generation)
-    return saved._replace(aside=copies.aside(home))
+    return saved._replace(aside=copies.find_damaged_folder(home))
 
 
-def _rehearse_repair(home: Home, header: Header, master: LockedBuffer, deadline: Deadline) -> Saved:
-    sealer = Sealer(header.vault, master)
-    with _pages(home, header, master, deadline) as database:
+def _dry_run_repair(
+    home: VaultDirectory, header: VaultHeader, master: LockedBuffer, deadline: Deadline
+) -> RepairResult:
+    cipher = ValueCipher(header.vault, master)
+    with _open_pages(home, header, master, deadline) as database:
         engine = VaultEngine.in_memory(header.vault)
         try:
             with engine.writing():
-                return salvage.save(database, sealer, engine, sealer, ignore)
+                return salvage.recover_rows(database, cipher, engine, cipher, ignore_progress)
         finally:
             engine.close()
 
 
 @contextmanager
-def _pages(home: Home, header: Header, master: LockedBuffer, deadline: Deadline) -> Iterator[DamagedDatabase]:
+def _open_pages(
+    home: VaultDirectory, header: VaultHeader, master: LockedBuffer, deadline: Deadline
+) -> Iterator[DamagedDatabase]:
     """The pages of a vault's database, which may be missing; no process writes to it meanwhile."""
-    key = database_key(master)
+    key = derive_database_key(master)
     try:
         if home.has(header.database):
-            with salvage.held(home.file(header.database), deadline) as file:
+            with salvage.lock_page_file(home.file(header.database), deadline) as file:
                 yield DamagedDatabase(file.read, file.count, key)
         else:
             yield DamagedDatabase(lambda _: b"", 0, key)
@@ -281,32 +289,32 @@ def _pages(home: Home, header: Header, master: LockedBuffer, deadline: Deadline)
         key.wipe()
 
 
-def _in_force(access: VaultAccess, terms: Terms) -> Flow[Header]:
+def _open_current_header(access: VaultAccess, terms: Terms) -> Flow[VaultHeader]:
     """The header in force, of a vault that is open here and can therefore be copied."""
 
-    def work() -> Header:
-        with access.lent(terms.deadline) as opened:
+    def work() -> VaultHeader:
+        with access.borrow(terms.deadline) as opened:
             return opened.header
 
     while True:
         if not (yield from access.open(terms, moving=True)):
-            raise Moved
+            raise ReopenNeeded
         try:
-            header: Header = yield Work(work, terms.deadline)
-        except Moved:  # another process has rekeyed it since it was opened
+            header: VaultHeader = yield Work(work, terms.deadline)
+        except ReopenNeeded:  # another process has rekeyed it since it was opened
             continue
         return header
 
 
-def _forge(
+def _prepare_generation(
     access: VaultAccess,
-    blank: Header,
+    blank: VaultHeader,
     key: LockedBuffer,
     terms: Terms,
     *,
     made: bool,
     master: LockedBuffer | None = None,
-) -> Flow[tuple[Header, LockedBuffer]]:
+) -> Flow[tuple[VaultHeader, LockedBuffer]]:
     """A new generation's header and master key; its proposed header and its key, which is wiped, are on disk.
 
     Args:
@@ -320,18 +328,18 @@ def _forge(
         try:
             yield from access.keys.store(header, key, terms, made=made)
             store = access.keys.os_store() if header.mode is Mode.SEALED else None
-            spare = yield from copies.spare_key(store, header, key, terms)
+            spare = yield from copies.build_spare_key(store, header, key, terms)
             yield Work(lambda: copies.write(access.home, header, spare, proposed=True), terms.deadline)
         except BaseException:
-            _withdraw(access.home, header)
+            _discard_generation(access.home, header)
             raise
         return header, master
     finally:
         key.wipe()
 
 
-def _make_database(home: Home, header: Header, master: LockedBuffer, deadline: Deadline) -> VaultEngine:
-    key = database_key(master)
+def _make_database(home: VaultDirectory, header: VaultHeader, master: LockedBuffer, deadline: Deadline) -> VaultEngine:
+    key = derive_database_key(master)
     try:
         return VaultEngine.create(home.file(header.database), key, header.vault, deadline)
     finally:
@@ -339,8 +347,13 @@ def _make_database(home: Home, header: Header, master: LockedBuffer, deadline: D
 
 
 def _replace(
-    access: VaultAccess, before: Header, header: Header, master: LockedBuffer, deadline: Deadline, progress: OnProgress
-) -> list[Header]:
+    access: VaultAccess,
+    before: VaultHeader,
+    header: VaultHeader,
+    master: LockedBuffer,
+    deadline: Deadline,
+    progress: OnProgress,
+) -> list[VaultHeader]:
     """Copy everything to the new generation and put it in force, while no process can write to the old one.
 
     Returns:
@@ -349,13 +362,13 @@ def _replace(
     home = access.home
     with access.writing(deadline) as opened:
         if opened.header != before:
-            raise Moved
-        # Before the commit: another process that is rekeying needs the lock held here, and will get `Moved`.
+            raise ReopenNeeded
+        # Before the commit: another process that is rekeying needs the lock held here, and will get `ReopenNeeded`.
         stale = strays.sweep(home, before, header)
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():
-                opened.entries.copy_to(Entries(engine, Sealer(header.vault, master)), progress)
+                opened.entries.copy_to(VaultEntries(engine, ValueCipher(header.vault, master)), progress)
         finally:
             engine.close()
         home.commit_over(header, before)
@@ -364,26 +377,26 @@ def _replace(
     return [before, *stale]
 
 
-def _withdraw(home: Home, header: Header) -> bool:
+def _discard_generation(home: VaultDirectory, header: VaultHeader) -> bool:
     """Remove a generation unless it is in force: an interrupt may come right after the commit.
 
     Returns:
         Whether it is removed, so that its key opens nothing.
     """
     try:
-        in_force = home.read()
+        current = home.read()
     except StoreError:
         return False  # the next rekey removes it
-    if in_force is not None and in_force.header.generation == header.generation:
+    if current is not None and current.header.generation == header.generation:
         return False
     home.remove(header.generation)
     return True
 
 
-def _adopt(access: VaultAccess, header: Header, master: LockedBuffer, terms: Terms) -> Flow[None]:
+def _adopt(access: VaultAccess, header: VaultHeader, master: LockedBuffer, terms: Terms) -> Flow[None]:
     """Open the vault that was just committed with its key, so that the user is not asked for a passphrase again."""
-    in_force = yield Work(access.home.read, terms.deadline)
-    if in_force is not None and in_force.header == header:
-        yield from access.adopt(in_force, master, terms)
+    current = yield Work(access.home.read, terms.deadline)
+    if current is not None and current.header == header:
+        yield from access.adopt(current, master, terms)
     else:  # another process has rekeyed it since
         master.wipe()

@@ -1,4 +1,4 @@
-"""`Home`: the vault's directory, its permissions, and the one rename that commits a new key.
+"""`VaultDirectory`: the vault's directory, its permissions, and the one rename that commits a new key.
 
 ::
 
@@ -25,8 +25,8 @@ from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
 from ...transports.files.private import (
     check_status,
+    create_atomically,
     create_private,
-    create_whole,
     discard,
     make_directory,
     read_private,
@@ -34,9 +34,9 @@ from ...transports.files.private import (
 from .translate import FAILURES, translate
 from .wire import (
     KEY_BYTES,
-    LARGEST_HEADER,
+    MAX_HEADER_SIZE,
     STORE,
-    Header,
+    VaultHeader,
     decode_header,
     encode_header,
     random_key,
@@ -46,10 +46,10 @@ _HEADER = "vault.header"
 _KINDS = ("db", "db-journal", "key", "copy", "header")
 
 # Distinguishes a file from its successor of the same name.
-Identity: TypeAlias = tuple[int, int, int, int]
+FileIdentity: TypeAlias = tuple[int, int, int, int]
 
 
-class InForce(NamedTuple):
+class CurrentHeader(NamedTuple):
     """The vault's current header, and the file that it was read from.
 
     Attributes:
@@ -57,12 +57,12 @@ class InForce(NamedTuple):
         damaged: whether that file is damaged, missing or from another vault, so that the spare copy was used.
     """
 
-    header: Header
-    identity: Identity | None
+    header: VaultHeader
+    identity: FileIdentity | None
     damaged: bool = False
 
 
-class Home:
+class VaultDirectory:
     """The directory that holds one vault.
 
     Args:
@@ -96,7 +96,7 @@ class Home:
 
     # --- the header ---------------------------------------------------------------------------
 
-    def identity(self) -> Identity | None:
+    def identity(self) -> FileIdentity | None:
         """The header file's identity, without reading it: two microseconds (`benchmarks`, a warm read)."""
         try:
             return _identity(os.lstat(self.file(_HEADER)))
@@ -105,7 +105,7 @@ class Home:
         except OSError as error:
             raise translate(error, self.file(_HEADER)) from None
 
-    def check_identity(self, identity: Identity | None) -> None:
+    def check_identity(self, identity: FileIdentity | None) -> None:
         """Check that `identity` agrees with `read`, unless the header has been replaced since it was read.
 
         Raises:
@@ -121,7 +121,7 @@ class Home:
                 store=STORE,
             )
 
-    def read(self) -> InForce | None:
+    def read(self) -> CurrentHeader | None:
         """The header in force, or ``None`` if there has never been a vault.
 
         Raises:
@@ -130,52 +130,52 @@ class Home:
             UnavailableError: a later version made the vault.
         """
         path = self.path
-        data = bytearray(LARGEST_HEADER)
+        data = bytearray(MAX_HEADER_SIZE)
         found = read_private(self.file(_HEADER), memoryview(data), FAILURES)
         if found is None:
-            lost = self._lost(path)
-            return None if lost is None else self._copied(None, lost)
+            lost = self._find_missing_header_error(path)
+            return None if lost is None else self._read_copy(None, lost)
         try:
             check_status(os.stat(path), path, FAILURES)
-            in_force = InForce(decode_header(bytes(data[: found.st_size])), _identity(found))
-            return in_force if self.has(in_force.header.database) else self._own(in_force)
+            current = CurrentHeader(decode_header(bytes(data[: found.st_size])), _identity(found))
+            return current if self.has(current.header.database) else self._recover_if_foreign(current)
         except CorruptError as error:
-            return self._copied(_identity(found), error)
+            return self._read_copy(_identity(found), error)
         except OSError as error:
             raise translate(error, self.file(_HEADER)) from None
 
-    def _own(self, in_force: InForce) -> InForce:
+    def _recover_if_foreign(self, current: CurrentHeader) -> CurrentHeader:
         """Return the spare copy instead of a header that matches no files in this directory.
 
         Such a header is from another vault, or is an older one, from before a rekey, that was restored on its own.
         """
-        from .copies import header_in, name_of
+        from .copies import find_header_copy, format_copy_name
 
         # a rekey removes the files of before only when there is another header
-        if self.has(name_of(in_force.header)) or self.identity() != in_force.identity:
-            return in_force
+        if self.has(format_copy_name(current.header)) or self.identity() != current.identity:
+            return current
         with contextlib.suppress(OSError):
-            if (header := header_in(self)) is not None:
-                return InForce(header, in_force.identity, True)
-        return in_force
+            if (header := find_header_copy(self)) is not None:
+                return CurrentHeader(header, current.identity, True)
+        return current
 
-    def _copied(self, identity: Identity | None, error: CorruptError) -> InForce:
+    def _read_copy(self, identity: FileIdentity | None, error: CorruptError) -> CurrentHeader:
         """The header's copy.
 
         Raises:
             CorruptError: ``error``, because there is none.
         """
-        from .copies import header_in
+        from .copies import find_header_copy
 
         try:
-            header = header_in(self)
+            header = find_header_copy(self)
         except OSError:
             header = None
         if header is None:
             raise error
-        return InForce(header, identity, True)
+        return CurrentHeader(header, identity, True)
 
-    def _lost(self, path: str) -> CorruptError | None:
+    def _find_missing_header_error(self, path: str) -> CorruptError | None:
         """The error for a header that is missing; ``None`` if there has never been one.
 
         A lost header must not look like a vault that was never made: its entries would seem to be missing.  An `init`
@@ -191,7 +191,7 @@ class Home:
             # In this order, because another process may be making a vault: it removes a proposal only after its
             # header has come into force, or after its database is removed.
             if (
-                generation_of(name)
+                parse_generation(name)
                 and name.endswith(".db")
                 and not os.path.lexists(self.file(f"{name[:-3]}.header"))
                 and os.path.lexists(self.file(name))
@@ -209,25 +209,25 @@ class Home:
         """Make the directory unless it is there; only this user may look into it."""
         make_directory(self.path, FAILURES)
 
-    def propose(self, header: Header) -> None:
+    def propose(self, header: VaultHeader) -> None:
         """Write ``header`` to disk under its generation's name; it is not in force yet."""
-        create_private(self.file(_proposal(header)), encode_header(header), FAILURES)
+        create_private(self.file(_proposal_name(header)), encode_header(header), FAILURES)
 
-    def commit_first(self, header: Header) -> bool:
+    def commit_first(self, header: VaultHeader) -> bool:
         """Put a proposed header in force if there is none yet; ``False`` if another process was faster."""
-        from ...transports.files.exchange import appear, sync_directory
+        from ...transports.files.exchange import rename_no_replace, sync_directory
 
         try:
             sync_directory(self.path)
-            appear(self.file(_proposal(header)), self.file(_HEADER))
+            rename_no_replace(self.file(_proposal_name(header)), self.file(_HEADER))
         except FileExistsError:
             return False
         except OSError as error:
             raise translate(error, self.file(_HEADER)) from None
-        self._settle()
+        self._sync()
         return True
 
-    def commit_over(self, header: Header, before: Header) -> None:
+    def commit_over(self, header: VaultHeader, before: VaultHeader) -> None:
         """Replace the header in force with a proposed one.
 
         Args:
@@ -240,13 +240,13 @@ class Home:
             self.propose(before)
         try:
             sync_directory(self.path)
-            replace(self.file(_proposal(header)), self.file(_HEADER))
+            replace(self.file(_proposal_name(header)), self.file(_HEADER))
         except OSError as error:
-            self.discard(_proposal(before))
+            self.discard(_proposal_name(before))
             raise translate(error, self.file(_HEADER)) from None
-        self._settle()
+        self._sync()
 
-    def _settle(self) -> None:
+    def _sync(self) -> None:
         """Make a commit survive a crash.  It has happened, so a failure here must not be reported as its failure."""
         from ...transports.files.exchange import sync_directory
 
@@ -255,24 +255,24 @@ class Home:
 
     # --- files of a generation ------------------------------------------------------------------
 
-    def others(self, *generations: str) -> list[str]:
+    def list_other_generations(self, *generations: str) -> list[str]:
         """The generations other than these of which there are files."""
-        found = {generation_of(name) for name in os.listdir(self.path)}
+        found = {parse_generation(name) for name in os.listdir(self.path)}
         return sorted(each for each in found if each is not None and each not in generations)
 
-    def proposed(self, generation: str) -> Header | None:
+    def read_proposal(self, generation: str) -> VaultHeader | None:
         """The header that was proposed for a generation; ``None`` if there is none, or if it is damaged."""
-        from ...transports.files.reading import read_found
+        from ...transports.files.reading import read_regular_file
 
         try:
-            return decode_header(read_found(self.file(f"vault-{generation}.header"), LARGEST_HEADER))
+            return decode_header(read_regular_file(self.file(f"vault-{generation}.header"), MAX_HEADER_SIZE))
         except (OSError, CorruptError, UnavailableError):
             return None
 
     def remove(self, generation: str) -> None:
         """Remove a generation's files, as far as possible: Windows keeps a file that another process has open."""
         try:
-            names = [name for name in os.listdir(self.path) if generation_of(name) == generation]
+            names = [name for name in os.listdir(self.path) if parse_generation(name) == generation]
         except OSError:
             return
         # The proposal last: without it, a database looks like a vault that lost its header.
@@ -291,13 +291,13 @@ class Home:
         return True
 
 
-def generation_of(name: str) -> str | None:
+def parse_generation(name: str) -> str | None:
     """The generation whose file has this name; ``None`` for a name that this program gives to no file.
 
     Programs that synchronize folders, and people, keep copies of a database under similar names.
     """
     begin, _, rest = name.partition(".")
-    kind, _, draft = rest.partition(".")  # a draft's name ends with 16 digits (`create_whole`)
+    kind, _, draft = rest.partition(".")  # a draft's name ends with 16 digits (`create_atomically`)
     is_own = begin.startswith("vault-") and len(begin) == 38 and kind in _KINDS and len(draft) in (0, 16)
     return begin[6:] if is_own else None
 
@@ -332,24 +332,24 @@ def read_key_file(path: str) -> LockedBuffer | None:
         raise
 
 
-def _identity(found: os.stat_result) -> Identity:
+def _identity(found: os.stat_result) -> FileIdentity:
     # A program cannot set ctime, and a reused inode has a new one.  On Windows since Python 3.12, st_ctime is the
     # change time from `fstat` but the creation time from `lstat`, so the two cannot be compared.
     changed = found.st_mtime_ns if os.name == "nt" else found.st_ctime_ns
     return found.st_dev, found.st_ino, changed, found.st_size
 
 
-def _proposal(header: Header) -> str:
+def _proposal_name(header: VaultHeader) -> str:
     return f"vault-{header.generation}.header"
 
 
-def provided_key(path: str) -> LockedBuffer:
+def read_or_create_key(path: str) -> LockedBuffer:
     """Read the key file at a path that the user chose, creating it first if it does not exist."""
     fresh = random_key()
     try:
         key = read_key_file(path)
         if key is None:
-            create_whole(path, fresh.view, FAILURES)
+            create_atomically(path, fresh.view, FAILURES)
             key = read_key_file(path)
     finally:
         fresh.wipe()

@@ -23,23 +23,23 @@ from ...errors import UnavailableError
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from ...transports.keyctl import SESSION, add_key, keyctl
-from .wire import KEY_BYTES, STORE, Header, fingerprint
+from .wire import KEY_BYTES, STORE, VaultHeader, fingerprint
 
 _THREAD_KEYRING = -1
 _GET_ID, _REVOKE, _LINK, _UNLINK, _SEARCH, _READ, _SET_TIMEOUT = 0, 3, 8, 9, 10, 11, 15  # keyctl(2)
 
-_REST = struct.Struct("<d32s")
-_PAYLOAD_BYTES = KEY_BYTES + _REST.size
+_PAYLOAD_TRAILER = struct.Struct("<d32s")
+_PAYLOAD_BYTES = KEY_BYTES + _PAYLOAD_TRAILER.size
 
 
-class KeptKey(NamedTuple):
+class CachedKey(NamedTuple):
     """A master key that the kernel keeps, and for how many seconds more."""
 
     master: LockedBuffer
     seconds: float
 
 
-def keep(header: Header, master: LockedBuffer, seconds: float) -> None:
+def keep(header: VaultHeader, master: LockedBuffer, seconds: float) -> None:
     """Keep ``master`` for ``seconds``, instead of any key kept before.
 
     Raises:
@@ -48,7 +48,7 @@ def keep(header: Header, master: LockedBuffer, seconds: float) -> None:
     with_expiry = LockedBuffer(_PAYLOAD_BYTES)
     try:
         with_expiry.view[:KEY_BYTES] = master.view
-        with_expiry.view[KEY_BYTES:] = _REST.pack(time.time() + seconds, fingerprint(header))
+        with_expiry.view[KEY_BYTES:] = _PAYLOAD_TRAILER.pack(time.time() + seconds, fingerprint(header))
         payload = (ctypes.c_char * _PAYLOAD_BYTES).from_buffer(with_expiry.view)
         serial = _add_key(_description(header), payload)
         del payload
@@ -61,7 +61,7 @@ def keep(header: Header, master: LockedBuffer, seconds: float) -> None:
         keyctl(_REVOKE, serial)
     keyctl(_UNLINK, serial, _THREAD_KEYRING)
     if not linked:
-        raise _unavailable(number)
+        raise _make_unavailable_error(number)
 
 
 def require_linux() -> None:
@@ -82,10 +82,10 @@ def require_linux() -> None:
 def check() -> None:
     """Raise what `keep` would raise where there is no kernel keyring."""
     if _session() < 0:
-        raise _unavailable(ctypes.get_errno())
+        raise _make_unavailable_error(ctypes.get_errno())
 
 
-def find(header: Header) -> KeptKey | None:
+def find(header: VaultHeader) -> CachedKey | None:
     """The kept master key; ``None`` if there is none, or no kernel keyring."""
     serial = _search(header)
     if serial is None:
@@ -97,7 +97,7 @@ def find(header: Header) -> KeptKey | None:
     if size != _PAYLOAD_BYTES:  # an earlier version's
         buffer.wipe()
         return None
-    expiry, of = _REST.unpack(buffer.view[KEY_BYTES:])
+    expiry, of = _PAYLOAD_TRAILER.unpack(buffer.view[KEY_BYTES:])
     left = expiry - time.time()
     # The stamp counts besides the kernel's timeout: an earlier version set that in a call of its own.
     if not left > 0 or of != fingerprint(header):
@@ -106,20 +106,20 @@ def find(header: Header) -> KeptKey | None:
             keyctl(_REVOKE, serial)
         return None
     buffer.shrink(KEY_BYTES)
-    return KeptKey(buffer, left)
+    return CachedKey(buffer, left)
 
 
-def forget(header: Header) -> bool:
+def forget(header: VaultHeader) -> bool:
     """Revoke the kept master key; returns whether there was one."""
     serial = _search(header)
     return serial is not None and keyctl(_REVOKE, serial) == 0
 
 
-def _description(header: Header) -> bytes:
+def _description(header: VaultHeader) -> bytes:
     return f"factorywager:vault:{header.entry}".encode()
 
 
-def _search(header: Header) -> int | None:
+def _search(header: VaultHeader) -> int | None:
     serial = keyctl(_SEARCH, _session(), b"user", _description(header), 0)
     return serial if serial >= 0 else None
 
@@ -138,11 +138,11 @@ def _add_key(description: bytes, payload: ctypes.Array[ctypes.c_char]) -> int:
     """add_key(2), into the thread's keyring."""
     serial = add_key(b"user", description, payload, ctypes.c_size_t(len(payload)), _THREAD_KEYRING)
     if serial < 0:
-        raise _unavailable(ctypes.get_errno())
+        raise _make_unavailable_error(ctypes.get_errno())
     return serial
 
 
-def _unavailable(number: int) -> UnavailableError:
+def _make_unavailable_error(number: int) -> UnavailableError:
     if number == errno.EDQUOT:
         return UnavailableError("your kernel keyring quota is full", hint="see keyctl(1)", store=STORE)
     return UnavailableError(

@@ -19,22 +19,22 @@ from ...errors import (
     StoreError,
 )
 from ...flow import Abandonable, Flow, Work
-from ...flow.undivided import undivided
+from ...flow.undivided import fork_guard
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...transports.files.private import create_private, create_whole, discard
-from .home import Home, provided_key, read_key_file
-from .passphrase_file import marked_passphrase_in, other_forms, passphrase_in
-from .pin import Pin
+from ...transports.files.private import create_atomically, create_private, discard
+from .home import VaultDirectory, read_key_file, read_or_create_key
+from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
+from .pin import KeyModePin
 from .translate import FAILURES
 from .wire import (
     STORE,
-    Header,
     Mode,
-    as_digits,
+    VaultHeader,
+    decode_hex_key,
+    encode_hex_key,
     new_identity,
-    of_digits,
     random_key,
     stretch,
     unwrap,
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ..store import Store, Terms
 
 # Asks the user for a passphrase; called on a thread that may block.
-Ask: TypeAlias = Callable[[], Secret]
+PassphrasePrompt: TypeAlias = Callable[[], Secret]
 
 _SALT_BYTES = 16
 _TRY_AGAIN = "nothing was changed; try again"
@@ -62,14 +62,14 @@ class VaultKeys:
         pin: which modes the user allows.
     """
 
-    def __init__(self, home: Home, os_store: Store | None, ask: Ask | None) -> None:
-        self.pin = Pin(home)
+    def __init__(self, home: VaultDirectory, os_store: Store | None, ask: PassphrasePrompt | None) -> None:
+        self.pin = KeyModePin(home)
         self._home = home
         self._os_store = os_store
         self._ask = ask
-        self._made: set[str] = set()  # key files outside the directory that a rekey under way has made
+        self._created_key_files: set[str] = set()  # key files outside the directory that a rekey under way has made
 
-    def open(self, header: Header, terms: Terms, *, moving: bool = False) -> Flow[LockedBuffer]:
+    def open(self, header: VaultHeader, terms: Terms, *, moving: bool = False) -> Flow[LockedBuffer]:
         """The master key, which the caller wipes.
 
         Args:
@@ -78,18 +78,20 @@ class VaultKeys:
 
         Raises:
             LockedError: a passphrase is needed, and there is no user to ask for it.
-            AuthenticationError: the key or the passphrase does not open this vault, or see `Pin.check`.
+            AuthenticationError: the key or the passphrase does not open this vault, or see `KeyModePin.check`.
             NotFoundError: the key file, or the entry in the OS store, is missing.
         """
         if header.mode is Mode.PASSPHRASE:
-            kept: LockedBuffer | None = yield Work(lambda: self._kept(header, moving), terms.deadline)
+            kept: LockedBuffer | None = yield Work(lambda: self._find_cached_key(header, moving), terms.deadline)
             if kept is not None:
                 return kept
-        key, master = yield from self.both(header, terms, moving=moving)
+        key, master = yield from self.open_with_wrapping_key(header, terms, moving=moving)
         key.wipe()
         return master
 
-    def both(self, header: Header, terms: Terms, *, moving: bool = False) -> Flow[tuple[LockedBuffer, LockedBuffer]]:
+    def open_with_wrapping_key(
+        self, header: VaultHeader, terms: Terms, *, moving: bool = False
+    ) -> Flow[tuple[LockedBuffer, LockedBuffer]]:
         """The key that encrypts a header's master key, and the master key; the caller wipes both.
 
         Args:
@@ -102,18 +104,18 @@ class VaultKeys:
             self.pin.check(header.mode)
         if header.mode is Mode.SEALED:
             key = yield from self._from_os_store(header, terms)
-            return _opened(header, key, "the key in the keyring does not open this vault")
+            return _unwrap_or_raise(header, key, "the key in the keyring does not open this vault")
         if header.mode is Mode.KEY_FILE:
             found: tuple[LockedBuffer, LockedBuffer] = yield Work(
                 lambda: self._from_file(header, moving), terms.deadline
             )
             return found
         passphrase: Secret = yield Work(lambda: self._passphrase(terms), terms.deadline)
-        for each in self._spellings(passphrase):
-            key = yield from _stretched(each, header, terms)
+        for each in self._list_passphrase_forms(passphrase):
+            key = yield from _derive_passphrase_key(each, header, terms)
             master = unwrap(header, key)
             if master is not None:
-                self.pin.opened(Mode.PASSPHRASE)
+                self.pin.record_match(Mode.PASSPHRASE)
                 return key, master
             key.wipe()
         raise AuthenticationError(WRONG_PASSPHRASE, hint=_TRY_AGAIN, store=STORE)
@@ -123,11 +125,11 @@ class VaultKeys:
         vault: str,
         mode: Mode,
         terms: Terms,
-        ask: Ask | None,
+        ask: PassphrasePrompt | None,
         *,
         key_file: str | None = None,
-        after: Header | None,
-    ) -> Flow[tuple[Header, LockedBuffer]]:
+        after: VaultHeader | None,
+    ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
         """A header for a new generation, its master key still unwrapped, and the key to wrap it with.
 
         Args:
@@ -138,29 +140,29 @@ class VaultKeys:
         Raises:
             ConflictError: a rekey would take a key that exists already.
         """
-        header = Header(vault, new_identity(), mode)
+        header = VaultHeader(vault, new_identity(), mode)
         if mode is Mode.PASSPHRASE:
             return (yield from self._from_new_passphrase(header, ask or self._passphrase_file, terms, after))
         if mode is Mode.KEY_FILE:
-            path = os.path.realpath(key_file) if key_file else self.key_file_elsewhere()
+            path = os.path.realpath(key_file) if key_file else self.find_external_key_file()
             if path is None:
                 return header._replace(key_file=f"vault-{header.generation}.key"), random_key()
-            self._check_place(path)
+            self._check_key_path(path)
             header = header._replace(key_file=path)
             if after is None:
-                return header, (yield Work(lambda: provided_key(path), terms.deadline))
+                return header, (yield Work(lambda: read_or_create_key(path), terms.deadline))
             if os.path.lexists(path):
-                raise _not_new(path)
+                raise _make_key_exists_error(path)
         return header, random_key()
 
-    def store(self, header: Header, key: LockedBuffer, terms: Terms, *, made: bool) -> Flow[None]:
+    def store(self, header: VaultHeader, key: LockedBuffer, terms: Terms, *, made: bool) -> Flow[None]:
         """Put a new generation's key where `open` looks for it.
 
         Args:
             made: whether a key file outside the vault's directory must be new; else `make` has found or made it.
         """
         if header.mode is Mode.SEALED:
-            value = Secret.adopt(as_digits(key))
+            value = Secret.adopt(encode_hex_key(key))
             try:
                 from ..store import Options
 
@@ -170,7 +172,7 @@ class VaultKeys:
         elif header.mode is Mode.KEY_FILE:
             yield Work(lambda: self._write_key_file(header.key_file, key, made=made), terms.deadline)
 
-    def _check_place(self, path: str) -> None:
+    def _check_key_path(self, path: str) -> None:
         """Refuse a name that the vault gives to its own files: a rekey would remove it with those of old generations.
 
         Raises:
@@ -187,18 +189,18 @@ class VaultKeys:
         if not os.path.isabs(name):
             create_private(self._home.file(name), key.view, FAILURES)
         elif made:
-            if not create_whole(name, key.view, FAILURES):
-                raise _not_new(name)
-            self._made.add(name)
+            if not create_atomically(name, key.view, FAILURES):
+                raise _make_key_exists_error(name)
+            self._created_key_files.add(name)
 
-    def withdraw(self, header: Header, terms: Terms) -> Flow[None]:
+    def withdraw(self, header: VaultHeader, terms: Terms) -> Flow[None]:
         """Remove what `store` put outside the vault's directory, of a generation that will never be in force."""
-        if header.key_file in self._made:
-            self._made.discard(header.key_file)
+        if header.key_file in self._created_key_files:
+            self._created_key_files.discard(header.key_file)
             discard(header.key_file)
         yield from self.remove(header, terms)
 
-    def remove(self, header: Header, terms: Terms) -> Flow[None]:
+    def remove(self, header: VaultHeader, terms: Terms) -> Flow[None]:
         """Remove what `store` put outside the vault's directory, of a generation that is no longer in force."""
         if header.mode is Mode.SEALED:
             try:
@@ -218,11 +220,11 @@ class VaultKeys:
             self._os_store = open_native(self._home.settings)
         return self._os_store
 
-    def _from_file(self, header: Header, moving: bool) -> tuple[LockedBuffer, LockedBuffer]:
+    def _from_file(self, header: VaultHeader, moving: bool) -> tuple[LockedBuffer, LockedBuffer]:
         recorded = header.key_file if os.path.isabs(header.key_file) else self._home.file(header.key_file)
-        configured = self.key_file_elsewhere()
+        configured = self.find_external_key_file()
         # A key file that the user has named is the only one: a vault that opens with another is not the user's.
-        only = configured and not moving and self.pin.binds()
+        only = configured and not moving and self.pin.is_enforced()
         paths = [path for path in (configured, None if only else recorded) if path]
         found, damage = False, None
         for path in paths:
@@ -237,15 +239,15 @@ class VaultKeys:
             master = unwrap(header, key)
             if master is not None:
                 if path == configured:
-                    self.pin.opened(Mode.KEY_FILE)
+                    self.pin.record_match(Mode.KEY_FILE)
                 elif configured and not moving:
                     self.pin.warn(f"its key file is {recorded}, so {configured} is ignored")
                 return key, master
             key.wipe()
         if not only and not os.path.isabs(header.key_file):
-            from .copies import key_of_file
+            from .copies import recover_key_file
 
-            both = key_of_file(self._home, header)
+            both = recover_key_file(self._home, header)
             if both is not None:
                 return both
         if damage is not None:
@@ -264,7 +266,7 @@ class VaultKeys:
             store=STORE,
         )
 
-    def _kept(self, header: Header, moving: bool) -> LockedBuffer | None:
+    def _find_cached_key(self, header: VaultHeader, moving: bool) -> LockedBuffer | None:
         """The master key, if the kernel keeps it."""
         from . import kernel_keyring
 
@@ -286,19 +288,19 @@ class VaultKeys:
             )
         return passphrase
 
-    def _spellings(self, passphrase: Secret) -> Iterator[Secret]:
+    def _list_passphrase_forms(self, passphrase: Secret) -> Iterator[Secret]:
         """A passphrase, and then what it may have been when the vault was made."""
-        others = other_forms(passphrase)  # first: who takes it wipes it
+        others = list_other_unicode_forms(passphrase)  # first: who takes it wipes it
         yield passphrase
         yield from others
         path = self._home.settings.vault_passphrase_file
-        marked = marked_passphrase_in(path) if path else None
+        marked = read_passphrase_with_bom(path) if path else None
         if marked is not None:
             yield marked
 
     def _from_new_passphrase(
-        self, header: Header, ask: Callable[[], Secret | None], terms: Terms, after: Header | None
-    ) -> Flow[tuple[Header, LockedBuffer]]:
+        self, header: VaultHeader, ask: Callable[[], Secret | None], terms: Terms, after: VaultHeader | None
+    ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
         passphrase: Secret | None = yield Work(ask, terms.deadline)
         if passphrase is None:
             raise InteractionNotAllowedError(
@@ -309,8 +311,8 @@ class VaultKeys:
         if passphrase.empty:
             raise ArgumentValueError("the new passphrase is empty", hint="use a passphrase of several words")
         if after is not None and after.mode is Mode.PASSPHRASE:
-            present = yield from _stretched(Secret(passphrase.bytes), after, terms)
-            if _opens(after, present):
+            present = yield from _derive_passphrase_key(Secret(passphrase.bytes), after, terms)
+            if _can_open(after, present):
                 passphrase.wipe()
                 raise ConflictError(
                     "the new passphrase is the same as the current one",
@@ -318,9 +320,9 @@ class VaultKeys:
                     store=STORE,
                 )
         header = header._replace(salt=os.urandom(_SALT_BYTES))
-        return header, (yield from _stretched(passphrase, header, terms))
+        return header, (yield from _derive_passphrase_key(passphrase, header, terms))
 
-    def _from_os_store(self, header: Header, terms: Terms) -> Flow[LockedBuffer]:
+    def _from_os_store(self, header: VaultHeader, terms: Terms) -> Flow[LockedBuffer]:
         os_store, ref = self.os_store(), Ref(VAULT, header.entry)
         damage = None
         try:
@@ -328,9 +330,9 @@ class VaultKeys:
         except CorruptError as error:  # a store that is damaged itself
             digits, damage = None, error
         if digits is None:
-            from .copies import key_of_store
+            from .copies import recover_stored_key
 
-            copied = yield from key_of_store(self._home, os_store, header, terms)
+            copied = yield from recover_stored_key(self._home, os_store, header, terms)
             if copied is not None:
                 with suppress(StoreError):  # it is enough to open the vault now
                     yield from self.store(header, copied, terms, made=False)
@@ -341,7 +343,7 @@ class VaultKeys:
                 store=STORE,
             )
         with digits.lease() as view:
-            key = of_digits(view)
+            key = decode_hex_key(view)
         if key is None:
             raise CorruptError(
                 f"the entry {ref} in the {os_store.name} store is not a valid vault key",
@@ -353,26 +355,26 @@ class VaultKeys:
     def _passphrase_file(self) -> Secret | None:
         """The passphrase in the file that the settings name; ``None`` if they name none."""
         path = self._home.settings.vault_passphrase_file
-        return passphrase_in(path) if path else None
+        return read_passphrase_file(path) if path else None
 
-    def key_file_elsewhere(self) -> str | None:
+    def find_external_key_file(self) -> str | None:
         """The path of a key file that is not in the vault's directory; ``None`` if the settings name none."""
         path = self._home.settings.vault_key_file
         return os.path.realpath(path) if path else None
 
 
-def _stretched(passphrase: Secret, header: Header, terms: Terms) -> Flow[LockedBuffer]:
+def _derive_passphrase_key(passphrase: Secret, header: VaultHeader, terms: Terms) -> Flow[LockedBuffer]:
     """The key derived from a passphrase, which is wiped; a header can make that take seconds (`Argon2Cost`)."""
 
     def work() -> LockedBuffer:
-        with undivided, passphrase.lease() as view:
+        with fork_guard, passphrase.lease() as view:
             return stretch(view, header)
 
     key: LockedBuffer = yield Abandonable(work, terms.deadline, "key derivation from the passphrase did not finish")
     return key
 
 
-def _opens(header: Header, key: LockedBuffer) -> bool:
+def _can_open(header: VaultHeader, key: LockedBuffer) -> bool:
     """Whether ``key``, which is wiped, opens the vault of ``header``."""
     try:
         master = unwrap(header, key)
@@ -383,7 +385,7 @@ def _opens(header: Header, key: LockedBuffer) -> bool:
     return master is not None
 
 
-def _not_new(path: str) -> ConflictError:
+def _make_key_exists_error(path: str) -> ConflictError:
     return ConflictError(
         f"{path} already exists; rekeying always creates a new key file, in case the old key has leaked",
         hint="run `fw vault rekey --new-key-file PATH` with a path that does not exist yet",
@@ -391,10 +393,10 @@ def _not_new(path: str) -> ConflictError:
     )
 
 
-def _opened(header: Header, key: LockedBuffer, complaint: str) -> tuple[LockedBuffer, LockedBuffer]:
+def _unwrap_or_raise(header: VaultHeader, key: LockedBuffer, message: str) -> tuple[LockedBuffer, LockedBuffer]:
     """The key, and the master key that it opens."""
     master = unwrap(header, key)
     if master is None:
         key.wipe()
-        raise AuthenticationError(complaint, hint=_TRY_AGAIN, store=STORE)
+        raise AuthenticationError(message, hint=_TRY_AGAIN, store=STORE)
     return key, master

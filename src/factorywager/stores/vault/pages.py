@@ -18,21 +18,23 @@ from ...model.named_tuple import NamedTuple
 if TYPE_CHECKING:
     from ...model.locked import LockedBuffer
 
-PAGE: Final = 4096  # bytes; `VaultEngine` leaves SQLite its default
+PAGE_SIZE: Final = 4096  # bytes; `VaultEngine` leaves SQLite its default
 _BLOCK: Final = 16  # bytes of a nonce, of a tag, and of what Poly1305 takes at a time
-_USABLE: Final = PAGE - 2 * _BLOCK
-_CLEAR: Final = 24  # bytes of the first page that are not encrypted
+_USABLE: Final = PAGE_SIZE - 2 * _BLOCK
+_PLAINTEXT_BYTES: Final = 24  # bytes of the first page that are not encrypted
 
 _PRIME: Final = (1 << 130) - 5
 _CLAMP: Final = 0x0FFFFFFC0FFFFFFC0FFFFFFC0FFFFFFF
-_WHOLE: Final = 1 << 8 * _BLOCK
+_BLOCK_MODULUS: Final = 1 << 8 * _BLOCK
 _BURST: Final = 6  # wrong bytes in a row that are put right; a wrong solution has a chance of 2^-68
 
 _INDEX, _TABLE, _INNER = 10, 13, 2  # kinds of pages with rows: leaves of an index and of a table, and what is above
-_MAPPED: Final = _USABLE // 5 + 1  # every so many pages, one lists the kinds of those after it (``auto_vacuum``)
+_POINTER_MAP_INTERVAL: Final = (
+    _USABLE // 5 + 1
+)  # every so many pages, one lists the kinds of those after it (``auto_vacuum``)
 _ROOT: Final = 1
 
-Row: TypeAlias = tuple[Any, ...]
+PageRow: TypeAlias = tuple[Any, ...]
 
 
 class DamagedDatabase:
@@ -55,40 +57,40 @@ class DamagedDatabase:
         # the header's own count shows what was cut off
         meant = int.from_bytes(first[28:32], "big") if 1 not in self.damaged else 0
         self.count = max(count, min(meant, 1 << 26))
-        self._there = count
+        self._pages_in_file = count
 
-    def rows(self) -> Iterator[Row]:
+    def rows(self) -> Iterator[PageRow]:
         """Every row that can be read, in no order; after a crash a row may come twice."""
-        self.damaged.update(range(self._there + 1, self.count + 1))
-        for number in range(1, self._there + 1):
-            if (number - 2) % _MAPPED:
+        self.damaged.update(range(self._pages_in_file + 1, self.count + 1))
+        for number in range(1, self._pages_in_file + 1):
+            if (number - 2) % _POINTER_MAP_INTERVAL:
                 yield from self._rows(self._page(number), 100 if number == 1 else 0)
 
-    def lacks(self, root: int) -> bool:
+    def may_lack_rows(self, root: int) -> bool:
         """Whether a damaged page belongs to the table that begins at this page, or may belong to it."""
         return any(self._root(number) in (root, None) for number in sorted(self.damaged))
 
     @property
     def lost(self) -> int:
         """The number of damaged pages with rows, or with parts of them."""
-        return sum(bool((number - 2) % _MAPPED) for number in self.damaged)
+        return sum(bool((number - 2) % _POINTER_MAP_INTERVAL) for number in self.damaged)
 
     # --- pages --------------------------------------------------------------------------------
 
     def _page(self, number: int) -> bytes:
         raw = self._read(number)
-        if len(raw) < PAGE:
+        if len(raw) < PAGE_SIZE:
             self.damaged.add(number)
-            raw += bytes(PAGE - len(raw))
-        right = mended(raw, number, self._key.view)
+            raw += bytes(PAGE_SIZE - len(raw))
+        right = repair_page(raw, number, self._key.view)
         if right is None:
             self.damaged.add(number)
-        return _decrypted(right or raw, number, self._key.view)
+        return _decrypt_page(right or raw, number, self._key.view)
 
     def _root(self, number: int) -> int | None:
         """The first page of the table that a page belongs to; ``None`` if that is not known."""
         for _ in range(self.count):
-            above = (number - 2) // _MAPPED * _MAPPED + 2
+            above = (number - 2) // _POINTER_MAP_INTERVAL * _POINTER_MAP_INTERVAL + 2
             if number < 3 or above == number:
                 return None
             at = 5 * (number - above - 1)
@@ -102,36 +104,36 @@ class DamagedDatabase:
 
     # --- rows ---------------------------------------------------------------------------------
 
-    def _rows(self, page: bytes, start: int) -> Iterator[Row]:
+    def _rows(self, page: bytes, start: int) -> Iterator[PageRow]:
         kind = page[start]
         if kind not in (_INDEX, _TABLE, _INNER):
             return
         first = start + (12 if kind == _INNER else 8)
         for at in range(first, first + 2 * int.from_bytes(page[start + 3 : start + 5], "big"), 2):
             try:
-                yield _record(self._payload(page, int.from_bytes(page[at : at + 2], "big"), kind))
+                yield _parse_record(self._payload(page, int.from_bytes(page[at : at + 2], "big"), kind))
             except (IndexError, ValueError, KeyError, OverflowError):  # damaged
                 continue
 
     def _payload(self, page: bytes, at: int, kind: int) -> bytes:
         """The bytes of one row, of which the last may be in pages of their own."""
-        size, at = _number(page, at + (4 if kind == _INNER else 0))
+        size, at = _read_varint(page, at + (4 if kind == _INNER else 0))
         if kind == _TABLE:
-            _, at = _number(page, at)
+            _, at = _read_varint(page, at)
         most = _USABLE - 35 if kind == _TABLE else (_USABLE - 12) * 64 // 255 - 23
         if size <= most:
-            return _taken(page, at, size)
+            return _slice_page(page, at, size)
         least = (_USABLE - 12) * 32 // 255 - 23
         here = least + (size - least) % (_USABLE - 4)
         if here > most:
             here = least
         if size > self.count * _USABLE:
             raise ValueError
-        parts = [_taken(page, at, here)]
-        following = int.from_bytes(_taken(page, at + here, 4), "big")
+        parts = [_slice_page(page, at, here)]
+        following = int.from_bytes(_slice_page(page, at + here, 4), "big")
         left = size - here
         while left > 0:
-            if not 2 < following <= self._there:
+            if not 2 < following <= self._pages_in_file:
                 raise ValueError
             more = self._page(following)
             following = int.from_bytes(more[:4], "big")
@@ -140,13 +142,13 @@ class DamagedDatabase:
         return b"".join(parts)
 
 
-def _taken(page: bytes, at: int, size: int) -> bytes:
+def _slice_page(page: bytes, at: int, size: int) -> bytes:
     if at + size > _USABLE:
         raise ValueError
     return page[at : at + size]
 
 
-def _number(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, at: int) -> tuple[int, int]:
     """A number of variable length, and where it ends."""
     found = 0
     for index in range(8):
@@ -157,12 +159,12 @@ def _number(data: bytes, at: int) -> tuple[int, int]:
     return found << 8 | data[at + 8], at + 9
 
 
-def _record(data: bytes) -> Row:
-    end, at = _number(data, 0)
+def _parse_record(data: bytes) -> PageRow:
+    end, at = _read_varint(data, 0)
     start = end
     row: list[Any] = []
     while at < end:
-        kind, at = _number(data, at)
+        kind, at = _read_varint(data, at)
         if kind in (0, 8, 9):
             row.append(None if kind == 0 else kind - 8)
             continue
@@ -178,7 +180,7 @@ def _record(data: bytes) -> Row:
 # --- the cipher ---------------------------------------------------------------------------------
 
 
-class _Keys(NamedTuple):
+class _PageKeys(NamedTuple):
     """The keys of one page."""
 
     tag: bytes
@@ -186,10 +188,10 @@ class _Keys(NamedTuple):
     nonce: bytes
 
 
-def _keys(nonce: bytes, number: int, key: bytes | memoryview) -> _Keys:
+def _derive_page_keys(nonce: bytes, number: int, key: bytes | memoryview) -> _PageKeys:
     counter = int.from_bytes(nonce[12:], "little") ^ number
     made = _stream(key, counter, nonce, bytes(64))
-    return _Keys(made[:32], made[32:], (counter + 1 & 0xFFFFFFFF).to_bytes(4, "little") + nonce[:12])
+    return _PageKeys(made[:32], made[32:], (counter + 1 & 0xFFFFFFFF).to_bytes(4, "little") + nonce[:12])
 
 
 def _stream(key: bytes | memoryview, counter: int, nonce: bytes, data: bytes) -> bytes:
@@ -199,14 +201,14 @@ def _stream(key: bytes | memoryview, counter: int, nonce: bytes, data: bytes) ->
     return Cipher(ChaCha20(bytes(key), counter.to_bytes(4, "little") + nonce[:12]), None).encryptor().update(data)
 
 
-def _decrypted(raw: bytes, number: int, key: memoryview) -> bytes:
-    keys = _keys(raw[_USABLE:-_BLOCK], number, key)
-    start = _CLEAR if number == 1 else 0
+def _decrypt_page(raw: bytes, number: int, key: memoryview) -> bytes:
+    keys = _derive_page_keys(raw[_USABLE:-_BLOCK], number, key)
+    start = _PLAINTEXT_BYTES if number == 1 else 0
     counter = int.from_bytes(keys.nonce[:4], "little")
     return raw[:start] + _stream(keys.stream, counter, keys.nonce[4:], raw[start:_USABLE])
 
 
-def mended(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> bytes | None:
+def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> bytes | None:
     """A page as it was written; ``None`` if more is wrong than can be put right.
 
     Args:
@@ -217,28 +219,28 @@ def mended(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> b
     from cryptography.hazmat.primitives.poly1305 import Poly1305
 
     text, tag = raw[:-_BLOCK], int.from_bytes(raw[-_BLOCK:], "little")
-    keys = _keys(text[_USABLE:], number, key)
+    keys = _derive_page_keys(text[_USABLE:], number, key)
     if Poly1305.generate_tag(keys.tag, text) == raw[-_BLOCK:]:
         return raw
     factor = int.from_bytes(keys.tag[:_BLOCK], "little") & _CLAMP
     added = int.from_bytes(keys.tag[_BLOCK:], "little")
-    blocks = [int.from_bytes(text[at : at + _BLOCK], "little") + _WHOLE for at in range(0, len(text), _BLOCK)]
+    blocks = [int.from_bytes(text[at : at + _BLOCK], "little") + _BLOCK_MODULUS for at in range(0, len(text), _BLOCK)]
     total = 0
     for block in blocks:
         total = (total + block) * factor % _PRIME
-    fitting = (total + added) % _WHOLE
+    fitting = (total + added) % _BLOCK_MODULUS
     if _is_burst(fitting ^ tag):
         return text + fitting.to_bytes(_BLOCK, "little")
     inverse = pow(factor, -1, _PRIME)
-    for wanted in range((tag - added) % _WHOLE, _PRIME, _WHOLE):  # a tag has lost the highest bits
+    for wanted in range((tag - added) % _BLOCK_MODULUS, _PRIME, _BLOCK_MODULUS):  # a tag has lost the highest bits
         change = (wanted - total) % _PRIME
         for at in range(len(blocks) - 1, -1, -1):
             change = change * inverse % _PRIME
             block = (blocks[at] + change) % _PRIME
             if block >> 8 * _BLOCK == 1 and _is_burst(block ^ blocks[at]):
-                right = (block - _WHOLE).to_bytes(_BLOCK, "little")
+                right = (block - _BLOCK_MODULUS).to_bytes(_BLOCK, "little")
                 return raw[: at * _BLOCK] + right + raw[(at + 1) * _BLOCK :]
-    return _with_nonce(text, raw[-_BLOCK:], number, key) if guess else None
+    return _guess_nonce(text, raw[-_BLOCK:], number, key) if guess else None
 
 
 def _is_burst(change: int) -> bool:
@@ -247,7 +249,7 @@ def _is_burst(change: int) -> bool:
     return change.bit_length() - 1 >> 3 < (lowest >> 3) + _BURST
 
 
-def _with_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes | None:
+def _guess_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes | None:
     """Repair one wrong byte in a page's nonce by trying every value, because everything else depends on the nonce."""
     from cryptography.hazmat.primitives.poly1305 import Poly1305
 
@@ -256,6 +258,6 @@ def _with_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes 
     for at in range(_USABLE, len(text)):
         for byte in range(256):
             tried = text[:at] + bytes((byte,)) + text[at + 1 :]
-            if Poly1305.generate_tag(_keys(tried[_USABLE:], number, key).tag, tried) == tag:
+            if Poly1305.generate_tag(_derive_page_keys(tried[_USABLE:], number, key).tag, tried) == tag:
                 return tried + tag
     return None

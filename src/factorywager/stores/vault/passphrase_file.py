@@ -7,14 +7,14 @@ import os
 
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...transports.files.descriptor import written
+from ...transports.files.descriptor import find_value_span
 from ...transports.files.private import read_private
 from .translate import FAILURES, translate
 
-_LONGEST_PASSPHRASE = 4096  # bytes
+_MAX_PASSPHRASE_SIZE = 4096  # bytes
 
 
-def passphrase_in(path: str) -> Secret:
+def read_passphrase_file(path: str) -> Secret:
     """The passphrase in a private file.  One line end at the file's end is not part of it, nor is a byte-order mark.
 
     Raises:
@@ -27,14 +27,14 @@ def passphrase_in(path: str) -> Secret:
     return passphrase
 
 
-def marked_passphrase_in(path: str) -> Secret | None:
+def read_passphrase_with_bom(path: str) -> Secret | None:
     """The same with the byte-order mark, which version 1.3.8 took for a part of it; ``None`` if the file has none."""
     passphrase, marked = _read(path)
     passphrase.wipe()
     return marked
 
 
-def other_forms(passphrase: Secret) -> list[Secret]:
+def list_other_unicode_forms(passphrase: Secret) -> list[Secret]:
     """The same text in other bytes: keyboards and programs write an ``é`` as one character or as two (UAX #15).
 
     Only a passphrase that is not ASCII has any.
@@ -51,23 +51,23 @@ def other_forms(passphrase: Secret) -> list[Secret]:
 
 
 def reveal_forms(passphrase: Secret) -> list[bytes]:
-    """The passphrase and its `other_forms`, for libraries that take bytes.  The passphrase is wiped."""
+    """The passphrase and its `list_other_unicode_forms`, for libraries that take bytes.  The passphrase is wiped."""
     forms = []
-    for each in (passphrase, *other_forms(passphrase)):
+    for each in (passphrase, *list_other_unicode_forms(passphrase)):
         with each.lease() as view:
             forms.append(bytes(view))
     return forms
 
 
 def _read(path: str) -> tuple[Secret, Secret | None]:
-    text = bytearray(_LONGEST_PASSPHRASE + 1)
+    text = bytearray(_MAX_PASSPHRASE_SIZE + 1)
     try:
         found = read_private(os.path.realpath(path), memoryview(text), FAILURES)
         if found is None:
             raise translate(FileNotFoundError(errno.ENOENT, ""), path)
-        if found.st_size > _LONGEST_PASSPHRASE:
-            raise ArgumentValueError(f"the passphrase in {path} is longer than {_LONGEST_PASSPHRASE} bytes")
-        begin, end = written(text, found.st_size)
+        if found.st_size > _MAX_PASSPHRASE_SIZE:
+            raise ArgumentValueError(f"the passphrase in {path} is longer than {_MAX_PASSPHRASE_SIZE} bytes")
+        begin, end = find_value_span(text, found.st_size)
         view = memoryview(text)
         return Secret(view[begin:end]), Secret(view[:end]) if begin else None
     finally:

@@ -13,20 +13,20 @@ import os
 from contextlib import suppress
 
 from ...errors import AuthenticationError, BestPracticeWarning, StoreError, warn
-from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe
+from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
 from ...transports.files.private import create_private, discard, make_directory
-from .home import Home
+from .home import VaultDirectory
 from .wire import STORE, Mode
 
 
-class Pin:
+class KeyModePin:
     """The key modes that a vault may have, by ``FACTORYWAGER_VAULT_MODE`` and by what is set about its key.
 
     Args:
         home: whose settings hold.
     """
 
-    def __init__(self, home: Home) -> None:
+    def __init__(self, home: VaultDirectory) -> None:
         self._home = home
 
     def modes(self) -> tuple[Mode, ...]:
@@ -57,11 +57,13 @@ class Pin:
         modes = self.modes()
         if not modes or mode in modes:
             return
-        said = self._said()
-        if not self.binds():
-            self.warn(f"its key mode is {mode}, so {said} is ignored")
+        setting_name = self._describe_setting()
+        if not self.is_enforced():
+            self.warn(f"its key mode is {mode}, so {setting_name} is ignored")
             return
-        raise self._refusal(f"the vault in {self._home.path} uses key mode {mode}, but {said} requires {modes[0]}")
+        raise self._make_rejection(
+            f"the vault in {self._home.path} uses key mode {mode}, but {setting_name} requires {modes[0]}"
+        )
 
     def check_new(self, mode: Mode) -> None:
         """Refuse to make a vault of a mode that the user has excluded.
@@ -70,13 +72,15 @@ class Pin:
             AuthenticationError: ``FACTORYWAGER_VAULT_MODE`` names another one.
         """
         if self._home.settings.vault_mode and mode not in self.modes():
-            raise self._refusal(f"the new vault would use key mode {mode}, but {self._said()} requires {self.mode()}")
+            raise self._make_rejection(
+                f"the new vault would use key mode {mode}, but {self._describe_setting()} requires {self.mode()}"
+            )
 
-    def binds(self) -> bool:
+    def is_enforced(self) -> bool:
         """Return whether the settings are enforced: they specify the mode, or the vault has matched them before."""
         if self._home.settings.vault_mode:
             return True
-        mark = self._mark()
+        mark = self._marker_path()
         return mark is not None and os.path.lexists(mark)
 
     def warn(self, finding: str) -> None:
@@ -87,23 +91,23 @@ class Pin:
             BestPracticeWarning,
         )
 
-    def opened(self, mode: Mode) -> None:
+    def record_match(self, mode: Mode) -> None:
         """Record that the vault has matched the settings, if they restrict it. From now on they are enforced."""
-        mark = self._mark()
-        if mark is None or mode not in self.modes() or self.binds():
+        mark = self._marker_path()
+        if mark is None or mode not in self.modes() or self.is_enforced():
             return
         with suppress(StoreError, OSError):  # a home that cannot be written to: the settings do not bind there
             make_directory(os.path.dirname(mark))
             create_private(mark, b"")
 
-    def changed(self, mode: Mode) -> None:
+    def record_change(self, mode: Mode) -> None:
         """Note that the user has made this vault, or has given it this mode: earlier modes do not count."""
-        mark = self._mark()
+        mark = self._marker_path()
         if mark is not None and mode not in self.modes():
             discard(mark)
-        self.opened(mode)
+        self.record_match(mode)
 
-    def _mark(self) -> str | None:
+    def _marker_path(self) -> str | None:
         """The empty file that marks the vault in this directory as one that has matched the settings."""
         from zlib import crc32
 
@@ -112,15 +116,16 @@ class Pin:
         state = state_directory()
         return state and f"{state}{os.sep}vaults{os.sep}{crc32(os.fsencode(self._home.path)):08x}"
 
-    def _said(self) -> str:
+    def _describe_setting(self) -> str:
         settings = self._home.settings
         setting = next(one for one in (VAULT_MODE, VAULT_PASSPHRASE_FILE, VAULT_KEY_FILE) if settings.find(one)[0])
-        return describe(setting, settings.find(setting)[1])
+        return describe_origin(setting, settings.find(setting)[1])
 
-    def _refusal(self, finding: str) -> AuthenticationError:
+    def _make_rejection(self, finding: str) -> AuthenticationError:
         return AuthenticationError(
             finding,
-            hint=f"if you changed the key mode, update {self._said()} too; otherwise the vault may have been "
+            hint=f"if you changed the key mode, update {self._describe_setting()} too; otherwise the vault "
+            "may have been "
             f"replaced, so compare it with a backup",
             store=STORE,
         )

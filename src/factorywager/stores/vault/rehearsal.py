@@ -6,37 +6,37 @@ import os
 from typing import TYPE_CHECKING
 
 from ...flow import Flow, Work
-from ...flow.progress import OnProgress, ignore
+from ...flow.progress import OnProgress, ignore_progress
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...transports.files.private import check_writable, rehearse_directory
+from ...transports.files.private import check_can_make_directory, check_writable
 from . import generations, kernel_keyring, strays
-from .access import Moved
-from .admin import Status, VaultAdmin, already_there
+from .access import ReopenNeeded
+from .admin import VaultAdmin, VaultState, make_exists_error
 from .home import read_key_file
-from .keys import Ask
-from .salvage import Saved
+from .keys import PassphrasePrompt
+from .salvage import RepairResult
 from .translate import FAILURES
-from .wire import KEY_BYTES, Header, Mode, new_identity
+from .wire import KEY_BYTES, Mode, VaultHeader, new_identity
 
 if TYPE_CHECKING:
     from ..store import Terms
 
 
-class VaultRehearsal(VaultAdmin):
+class DryRunVaultAdmin(VaultAdmin):
     """A `VaultAdmin` that prompts, reads and fails like the real one, but changes nothing and returns the current
     status.
     """
 
-    def init(self, mode: Mode | None, terms: Terms, ask: Ask | None = None) -> Flow[Status]:
+    def init(self, mode: Mode | None, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[VaultState]:
         if (yield Work(self._access.home.read, terms.deadline)) is not None:
-            raise already_there(self._access.home.path)
-        yield from self._first(mode or self._access.keys.pin.mode(), terms, ask)
+            raise make_exists_error(self._access.home.path)
+        yield from self._check_create(mode or self._access.keys.pin.mode(), terms, ask)
         return (yield from self.status(terms))
 
-    def unlock(self, seconds: float, terms: Terms) -> Flow[Status]:
-        header = yield from self._to_unlock(seconds, terms)
+    def unlock(self, seconds: float, terms: Terms) -> Flow[VaultState]:
+        header = yield from self._check_unlock(seconds, terms)
         master: LockedBuffer = yield from self._access.keys.open(header, terms)
         master.wipe()
         yield Work(kernel_keyring.check, terms.deadline)
@@ -44,33 +44,33 @@ class VaultRehearsal(VaultAdmin):
 
     def lock(self, terms: Terms) -> Flow[bool]:
         yield from self._passphrase_header(terms)
-        status: Status = yield from self.status(terms)
+        status: VaultState = yield from self.status(terms)
         return status.seconds_left is not None
 
     def rekey(
         self,
         mode: Mode | None,
         terms: Terms,
-        ask: Ask | None = None,
+        ask: PassphrasePrompt | None = None,
         key_file: str | None = None,
-        progress: OnProgress = ignore,
-    ) -> Flow[Status]:
-        header = yield from self._opened(terms, moving=True)
+        progress: OnProgress = ignore_progress,
+    ) -> Flow[VaultState]:
+        header = yield from self._open_header(terms, moving=True)
         if header is None:
-            raise self._none()
-        yield Work(lambda: strays.refuse(self._access.home, header), terms.deadline)
-        yield Work(lambda: rehearse_directory(self._access.home.path, FAILURES), terms.deadline)
-        yield from self._keys(mode or header.mode, terms, ask, key_file=key_file, after=header)
+            raise self._make_not_found_error()
+        yield Work(lambda: strays.reject_conflicting_copies(self._access.home, header), terms.deadline)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield from self._check_keys(mode or header.mode, terms, ask, key_file=key_file, after=header)
         return (yield from self.status(terms))
 
-    def repair(self, terms: Terms, progress: OnProgress = ignore) -> Flow[Saved]:
+    def repair(self, terms: Terms, progress: OnProgress = ignore_progress) -> Flow[RepairResult]:
         try:
-            return (yield from generations.repair(self._access, terms, progress, rehearsing=True))
-        except Moved:
-            raise self._none() from None
+            return (yield from generations.repair(self._access, terms, progress, dry_run=True))
+        except ReopenNeeded:
+            raise self._make_not_found_error() from None
 
     def start_anew(self, terms: Terms) -> Flow[str | None]:
-        yield Work(lambda: rehearse_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
         return None
 
     def write(self, terms: Terms, *, creates: bool) -> Flow[None]:
@@ -79,34 +79,40 @@ class VaultRehearsal(VaultAdmin):
         Args:
             creates: whether it would make a vault that is not there.
         """
-        header = yield from self._opened(terms)
+        header = yield from self._open_header(terms)
         if header is None:
             if creates:
-                yield from self._first(self._access.keys.pin.mode(), terms, None)
+                yield from self._check_create(self._access.keys.pin.mode(), terms, None)
             return
         home, database = self._access.home.path, self._access.home.file(header.database)
 
         def look() -> None:
             check_writable(database, FAILURES)
-            rehearse_directory(home, FAILURES)  # for the engine's journal
+            check_can_make_directory(home, FAILURES)  # for the engine's journal
 
         yield Work(look, terms.deadline)
 
-    def _opened(self, terms: Terms, *, moving: bool = False) -> Flow[Header | None]:
+    def _open_header(self, terms: Terms, *, moving: bool = False) -> Flow[VaultHeader | None]:
         """The header of the vault, which the key is known to open; ``None`` if there is no vault."""
         if not (yield from self._access.open(terms, moving=moving)):
             return None
         in_force = yield Work(self._access.home.read, terms.deadline)
-        header: Header = in_force.header
+        header: VaultHeader = in_force.header
         return header
 
-    def _first(self, mode: Mode, terms: Terms, ask: Ask | None) -> Flow[None]:
+    def _check_create(self, mode: Mode, terms: Terms, ask: PassphrasePrompt | None) -> Flow[None]:
         self._access.keys.pin.check_new(mode)
-        yield Work(lambda: rehearse_directory(self._access.home.path, FAILURES), terms.deadline)
-        yield from self._keys(mode, terms, ask)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield from self._check_keys(mode, terms, ask)
 
-    def _keys(
-        self, mode: Mode, terms: Terms, ask: Ask | None, *, key_file: str | None = None, after: Header | None = None
+    def _check_keys(
+        self,
+        mode: Mode,
+        terms: Terms,
+        ask: PassphrasePrompt | None,
+        *,
+        key_file: str | None = None,
+        after: VaultHeader | None = None,
     ) -> Flow[None]:
         """Raise what `VaultKeys.make` and `VaultKeys.store` would raise, as far as that can be known without
         writing."""
@@ -116,24 +122,24 @@ class VaultRehearsal(VaultAdmin):
             key.wipe()
             if os.path.isabs(header.key_file):
                 directory = os.path.dirname(header.key_file)
-                yield Work(lambda: rehearse_directory(directory, FAILURES, exists=True), terms.deadline)
+                yield Work(lambda: check_can_make_directory(directory, FAILURES, exists=True), terms.deadline)
         elif mode is Mode.SEALED:
-            from ..rehearsal import Unwritten
+            from ..rehearsal import DryRunStore
             from ..store import Options
 
             value = Secret("0" * 2 * KEY_BYTES)
             try:
-                yield from Unwritten(keys.os_store()).set(Ref(VAULT, new_identity()), value, terms, Options())
+                yield from DryRunStore(keys.os_store()).set(Ref(VAULT, new_identity()), value, terms, Options())
             finally:
                 value.wipe()
-        elif (path := keys.key_file_elsewhere()) is not None:
+        elif (path := keys.find_external_key_file()) is not None:
             yield Work(lambda: _check_provided(path), terms.deadline)
 
 
 def _check_provided(path: str) -> None:
-    """Raise what `provided_key` would raise."""
+    """Raise what `read_or_create_key` would raise."""
     key = read_key_file(path)
     if key is None:
-        rehearse_directory(os.path.dirname(path), FAILURES, exists=True)
+        check_can_make_directory(os.path.dirname(path), FAILURES, exists=True)
     else:
         key.wipe()

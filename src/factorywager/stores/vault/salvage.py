@@ -9,27 +9,27 @@ from typing import TYPE_CHECKING, Any
 from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
 from ...flow import Deadline, Flow, Work
 from ...flow.progress import OnProgress, Progress
-from ...flow.undivided import undivided
+from ...flow.undivided import fork_guard
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
-from .engine import BusyHandler, VaultEngine, imported_apsw
-from .pages import PAGE, DamagedDatabase, mended
+from .engine import BusyHandler, VaultEngine, import_apsw
+from .pages import PAGE_SIZE, DamagedDatabase, repair_page
 from .translate import translate
-from .wire import Sealer, database_key
+from .wire import ValueCipher, derive_database_key
 
 if TYPE_CHECKING:
     from ..store import Terms
     from .access import VaultAccess
-    from .home import InForce
+    from .home import CurrentHeader
 
 _VERSIONS = 5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
 # Stop guessing nonces after this many failures (our choice): in another vault's file, every page fails. `recover_rows`
 # has no such limit.
-_MOST_GUESSED = 3
+_MAX_FAILED_GUESSES = 3
 
 
-class Lost(NamedTuple):
+class LostValue(NamedTuple):
     """An entry whose value is lost.
 
     Attributes:
@@ -40,7 +40,7 @@ class Lost(NamedTuple):
     versions: Sequence[int]
 
 
-class Saved(NamedTuple):
+class RepairResult(NamedTuple):
     """The result of a repair.
 
     Attributes:
@@ -50,7 +50,7 @@ class Saved(NamedTuple):
     """
 
     entries: int
-    lost: Sequence[Lost] = ()
+    lost: Sequence[LostValue] = ()
     pages: int = 0
     aside: str | None = None
 
@@ -60,39 +60,41 @@ class PageFile:
 
     def __init__(self, file: Any) -> None:
         self._file = file
-        self.count = -(-file.xFileSize() // PAGE)
+        self.count = -(-file.xFileSize() // PAGE_SIZE)
 
     def read(self, number: int) -> bytes:
-        raw: bytes = self._file.xRead(PAGE, (number - 1) * PAGE)
+        raw: bytes = self._file.xRead(PAGE_SIZE, (number - 1) * PAGE_SIZE)
         return raw
 
-    def mend(self, key: LockedBuffer, deadline: Deadline) -> int:
+    def repair(self, key: LockedBuffer, deadline: Deadline) -> int:
         """Repair the pages that have a few wrong bytes, until the deadline. Return how many were repaired."""
         found = lost = 0
         for number in range(1, self.count + 1):
             if deadline.passed:
                 break
             raw = self.read(number)
-            right = mended(raw, number, key.view, guess=lost < _MOST_GUESSED) if len(raw) == PAGE else None
+            right = (
+                repair_page(raw, number, key.view, guess=lost < _MAX_FAILED_GUESSES) if len(raw) == PAGE_SIZE else None
+            )
             if right is None:
                 lost += 1
             elif right != raw:
-                self._file.xWrite(right, (number - 1) * PAGE)
+                self._file.xWrite(right, (number - 1) * PAGE_SIZE)
                 found += 1
         if found:
-            self._file.xSync(imported_apsw().SQLITE_SYNC_FULL)
+            self._file.xSync(import_apsw().SQLITE_SYNC_FULL)
         return found
 
 
 @contextmanager
-def held(path: str, deadline: Deadline) -> Iterator[PageFile]:
+def lock_page_file(path: str, deadline: Deadline) -> Iterator[PageFile]:
     """The file under the engine's own lock, which needs no page of it to be whole.
 
     Raises:
         StoreError: it cannot be opened, or another process writes to it.
     """
-    apsw, busy, tries = imported_apsw(), BusyHandler(deadline), 0
-    with undivided:
+    apsw, busy, tries = import_apsw(), BusyHandler(deadline), 0
+    with fork_guard:
         try:
             file = apsw.VFSFile("", path, [apsw.SQLITE_OPEN_MAIN_DB | apsw.SQLITE_OPEN_READWRITE, 0])
         except apsw.Error as error:
@@ -116,16 +118,16 @@ def held(path: str, deadline: Deadline) -> Iterator[PageFile]:
             file.xClose()
 
 
-def mend(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
+def repair_pages(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
     """Put right what a few wrong bytes have damaged in a database; returns whether there was anything that could be.
 
     Args:
         master: its vault's master key.
     """
-    key = database_key(master)
+    key = derive_database_key(master)
     try:
-        with held(path, deadline) as file:
-            pages = file.mend(key, deadline)
+        with lock_page_file(path, deadline) as file:
+            pages = file.repair(key, deadline)
     except StoreError:
         return False
     finally:
@@ -136,17 +138,17 @@ def mend(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
     return pages > 0
 
 
-def mend_in_force(access: VaultAccess, terms: Terms) -> Flow[bool]:
+def repair_current_database(access: VaultAccess, terms: Terms) -> Flow[bool]:
     """Repair the pages of the current database after an operation has failed."""
     home = access.home
     try:
-        in_force: InForce | None = yield Work(home.read, terms.deadline)
-        if in_force is None:
+        current: CurrentHeader | None = yield Work(home.read, terms.deadline)
+        if current is None:
             return False
-        path = home.file(in_force.header.database)
-        master: LockedBuffer = yield from access.keys.open(in_force.header, terms)
+        path = home.file(current.header.database)
+        master: LockedBuffer = yield from access.keys.open(current.header, terms)
         try:
-            done: bool = yield Work(lambda: mend(path, master, terms.deadline), terms.deadline)
+            done: bool = yield Work(lambda: repair_pages(path, master, terms.deadline), terms.deadline)
         finally:
             master.wipe()
     except StoreError:
@@ -154,7 +156,9 @@ def mend_in_force(access: VaultAccess, terms: Terms) -> Flow[bool]:
     return done
 
 
-def save(source: DamagedDatabase, old: Sealer, engine: VaultEngine, new: Sealer, progress: OnProgress) -> Saved:
+def recover_rows(
+    source: DamagedDatabase, old: ValueCipher, engine: VaultEngine, new: ValueCipher, progress: OnProgress
+) -> RepairResult:
     """Bring every row that can be read into a new database, in a transaction that is open there.
 
     A value that opens is the right one, because it is bound to its entry and revision.
@@ -165,10 +169,10 @@ def save(source: DamagedDatabase, old: Sealer, engine: VaultEngine, new: Sealer,
             case (str(service), str(name), int(), int(revision), int(), bytes(sealed)):
                 ref = Ref(service, name)
                 try:
-                    value = old.open(ref, revision, sealed)
+                    value = old.decrypt(ref, revision, sealed)
                 except CorruptError:
                     continue
-                sealed = new.seal(ref, revision, value.view)
+                sealed = new.encrypt(ref, revision, value.view)
                 value.wipe()
                 engine.execute(
                     "insert into versions values (?, ?, ?, ?, ?, ?) on conflict do update set"
@@ -191,21 +195,21 @@ def save(source: DamagedDatabase, old: Sealer, engine: VaultEngine, new: Sealer,
                 latest = max(latest, revision)
     engine.execute("update vault set revision = ?", (latest + 1,))
     # Of an entry whose own row is lost, the last value is the present one, unless that may be lost as well.
-    present = "0" if source.lacks(_VERSIONS) else "revision"
+    present = "0" if source.may_lack_rows(_VERSIONS) else "revision"
     engine.execute(
         "insert into entries select service, name, (select min(written) from versions o where o.service = v.service"  # noqa: S608 - one of two words
         f" and o.name = v.name), written, null, {present} from versions v where (service, name) not in"
         " (select service, name from entries) and number = (select max(number) from versions o"
         " where o.service = v.service and o.name = v.name)"
     )
-    lost = lost_in(engine)
-    return Saved(int(engine.value("select count(*) from entries")) - len(lost), lost, source.lost)
+    lost = find_lost_entries(engine)
+    return RepairResult(int(engine.value("select count(*) from entries")) - len(lost), lost, source.lost)
 
 
-def lost_in(engine: VaultEngine) -> list[Lost]:
+def find_lost_entries(engine: VaultEngine) -> list[LostValue]:
     """The entries of a vault that have no value."""
     return [
-        Lost(Ref(service, name), [int(each) for each in (numbers or "").split(",") if each])
+        LostValue(Ref(service, name), [int(each) for each in (numbers or "").split(",") if each])
         for service, name, numbers in engine.execute(
             "select service, name, (select group_concat(number) from versions v"
             " where v.service = e.service and v.name = e.name) from entries e"

@@ -23,11 +23,11 @@ from ...errors import CorruptError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ..store import Options, Store, Terms
-from .access import Moved, VaultAccess
-from .entries import Entries, check_length
-from .home import Home
-from .keys import Ask, VaultKeys
-from .translate import REPAIR
+from .access import ReopenNeeded, VaultAccess
+from .entries import VaultEntries, check_length
+from .home import VaultDirectory
+from .keys import PassphrasePrompt, VaultKeys
+from .translate import REPAIR_HINT
 from .wire import STORE
 
 if TYPE_CHECKING:
@@ -37,9 +37,9 @@ if TYPE_CHECKING:
     from ...model.settings import Settings
     from ..abilities import Diagnosis, Former, Formers, Stamp, Stamps, Watch
     from ..snapshots import Snapshot
-    from ..whole import Decide, WholeEntry
+    from ..whole import FullEntry, MergeFunction
     from .admin import VaultAdmin
-    from .rehearsal import VaultRehearsal
+    from .rehearsal import DryRunVaultAdmin
 
 T = TypeVar("T")
 
@@ -69,10 +69,10 @@ class VaultStore:
         home: str | os.PathLike[str] | None = None,
         *,
         os_store: Store | None = None,
-        passphrase: Ask | None = None,
+        passphrase: PassphrasePrompt | None = None,
         settings: Settings | None = None,
     ) -> None:
-        place = Home(home, settings)
+        place = VaultDirectory(home, settings)
         self.access = VaultAccess(place, VaultKeys(place, os_store, passphrase))
         self.on_created: Callable[[str], None] | None = None
 
@@ -92,11 +92,11 @@ class VaultStore:
         return VaultAdmin(self.access)
 
     @property
-    def rehearsal(self) -> VaultRehearsal:
+    def dry_run_admin(self) -> DryRunVaultAdmin:
         """The dry-run version of `admin`, which changes nothing."""
-        from .rehearsal import VaultRehearsal
+        from .rehearsal import DryRunVaultAdmin
 
-        return VaultRehearsal(self.access)
+        return DryRunVaultAdmin(self.access)
 
     # --- entries ------------------------------------------------------------------------------
 
@@ -109,11 +109,11 @@ class VaultStore:
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         try:
             return (yield from self.access.write(lambda entries: entries.delete(ref), terms))
-        except Moved:
+        except ReopenNeeded:
             return False
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        def action(entries: Entries) -> bool:
+        def action(entries: VaultEntries) -> bool:
             if entries.exists(ref):
                 return False
             entries.set(ref, value, options.expires)
@@ -129,13 +129,13 @@ class VaultStore:
         try:
             return (yield from self.access.read(lambda entries: entries.get_many(service, names), terms, nothing))
         except CorruptError as error:
-            if error.hint != REPAIR:
+            if error.hint != REPAIR_HINT:
                 raise
         # one statement for all of them has met a damaged page
         return (yield from self.access.read(lambda entries: entries.get_each(service, names), terms, nothing))
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
-        def action(entries: Entries) -> None:
+        def action(entries: VaultEntries) -> None:
             for name, value in values.items():
                 entries.set(Ref(service, name), value, options.expires)
 
@@ -144,7 +144,7 @@ class VaultStore:
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[Sequence[str]]:
-        def action(entries: Entries) -> Sequence[str]:
+        def action(entries: VaultEntries) -> Sequence[str]:
             there = []
             for name, value in values.items():
                 ref = Ref(service, name)
@@ -157,21 +157,21 @@ class VaultStore:
         return self._write(action, terms)
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        def action(entries: Entries) -> None:
+        def action(entries: VaultEntries) -> None:
             for name in names:
                 entries.delete(Ref(service, name))
 
         try:
             yield from self.access.write(action, terms)
-        except Moved:
+        except ReopenNeeded:
             return
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         with value.bytes as view:
             check_length(ref, view)
 
-    def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        return self.rehearsal.write(terms, creates=bool(values))
+    def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+        return self.dry_run_admin.write(terms, creates=bool(values))
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         return self.access.read(lambda entries: entries.states(service), terms, {})
@@ -179,7 +179,7 @@ class VaultStore:
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         from ..abilities import revised
 
-        def action(entries: Entries) -> str | None:
+        def action(entries: VaultEntries) -> str | None:
             if entries.states(*ref).get(ref.name) != revision:
                 raise revised(STORE, ref)
             if value is None:
@@ -209,7 +209,7 @@ class VaultStore:
         """
         from ..abilities import no_version
 
-        def action(entries: Entries) -> None:
+        def action(entries: VaultEntries) -> None:
             value = entries.get_version(ref, number)
             if value is None:
                 raise no_version(STORE, ref, number)
@@ -220,7 +220,7 @@ class VaultStore:
 
         try:
             yield from self.access.write(action, terms)
-        except Moved:
+        except ReopenNeeded:
             raise no_version(STORE, ref, number) from None
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
@@ -228,20 +228,22 @@ class VaultStore:
 
     # --- the whole ----------------------------------------------------------------------------
 
-    def snapshot(self, terms: Terms) -> Flow[Iterator[WholeEntry]]:
-        from .whole import WholeEntries
+    def snapshot(self, terms: Terms) -> Flow[Iterator[FullEntry]]:
+        from .whole import FullVaultEntries
 
-        return self.access.read(lambda entries: WholeEntries.of(entries).snapshot(), terms, iter(()))
+        return self.access.read(lambda entries: FullVaultEntries.of(entries).snapshot(), terms, iter(()))
 
-    def wholes(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[WholeEntry | None]]:
-        from .whole import WholeEntries
+    def get_full_entries(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[FullEntry | None]]:
+        from .whole import FullVaultEntries
 
-        return self.access.read(lambda entries: [*map(WholeEntries.of(entries).whole, refs)], terms, [None] * len(refs))
+        return self.access.read(
+            lambda entries: [*map(FullVaultEntries.of(entries).get_full, refs)], terms, [None] * len(refs)
+        )
 
-    def combine(self, given: Sequence[WholeEntry], decide: Decide, terms: Terms) -> Flow[None]:
-        from .whole import WholeEntries
+    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
+        from .whole import FullVaultEntries
 
-        return self._write(lambda entries: WholeEntries.of(entries).combine(given, decide), terms)
+        return self._write(lambda entries: FullVaultEntries.of(entries).merge_entries(given, decide), terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from ..snapshots import SnapshotWatch
@@ -252,7 +254,7 @@ class VaultStore:
         def look() -> Flow[Snapshot]:
             nonlocal seen
 
-            def action(entries: Entries) -> tuple[int, Snapshot]:
+            def action(entries: VaultEntries) -> tuple[int, Snapshot]:
                 # several times a second: one small row, and the entries only if it has changed
                 revision = entries.revision()
                 return seen if revision == seen[0] else (revision, entries.revisions(service))
@@ -280,11 +282,11 @@ class VaultStore:
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
         return self.access.read(lambda entries: entries.list(service), terms, [])
 
-    def _write(self, action: Callable[[Entries], T], terms: Terms) -> Flow[T]:
+    def _write(self, action: Callable[[VaultEntries], T], terms: Terms) -> Flow[T]:
         while True:
             try:
                 return (yield from self.access.write(action, terms))
-            except Moved:
+            except ReopenNeeded:
                 from .generations import create
 
                 if (yield from create(self.access, self.access.keys.pin.mode(), terms)) and self.on_created is not None:

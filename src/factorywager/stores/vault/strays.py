@@ -10,26 +10,26 @@ import os
 
 from ...errors import ConflictError
 from . import copies
-from .home import Home, generation_of
-from .wire import STORE, Header
+from .home import VaultDirectory, parse_generation
+from .wire import STORE, VaultHeader
 
 ADVICE = "merge its secrets into the vault (see docs/stores/vault.md), then delete it"
 
 
-def found(home: Home, in_force: Header) -> list[str]:
+def find_strays(home: VaultDirectory, current: VaultHeader) -> list[str]:
     """The names of databases that may have entries which the one in force lacks."""
     return [
         name
         for name in sorted(os.listdir(home.path))
-        if name.startswith("vault-") and ".db" in name and "-journal" not in name and name != in_force.database
-        if (generation := generation_of(name)) is None or not _is_needless(home, generation, in_force)
+        if name.startswith("vault-") and ".db" in name and "-journal" not in name and name != current.database
+        if (generation := parse_generation(name)) is None or not _is_obsolete(home, generation, current)
     ]
 
 
-def refuse(home: Home, in_force: Header) -> None:
+def reject_conflicting_copies(home: VaultDirectory, current: VaultHeader) -> None:
     """Raise `ConflictError` if there is a conflicting copy of the database, which a rekey would make unreadable."""
-    for name in found(home, in_force):
-        if name.startswith(f"vault-{in_force.generation}"):
+    for name in find_strays(home, current):
+        if name.startswith(f"vault-{current.generation}"):
             raise ConflictError(
                 f"{home.file(name)} is a conflicting copy of the vault, and would be unreadable after a key change",
                 hint=ADVICE,
@@ -37,27 +37,27 @@ def refuse(home: Home, in_force: Header) -> None:
             )
 
 
-def sweep(home: Home, before: Header, after: Header) -> list[Header]:
+def sweep(home: VaultDirectory, before: VaultHeader, after: VaultHeader) -> list[VaultHeader]:
     """Remove what killed processes have left of generations that are not in force.
 
     Returns:
         The headers of those that never were.
     """
     stale = []
-    for generation in home.others(before.generation, after.generation):
-        proposed = home.proposed(generation)
+    for generation in home.list_other_generations(before.generation, after.generation):
+        proposed = home.read_proposal(generation)
         if proposed is not None:
             stale.append(proposed)
-        if _is_needless(home, generation, before):
+        if _is_obsolete(home, generation, before):
             home.remove(generation)
     return stale
 
 
-def _is_needless(home: Home, generation: str, in_force: Header) -> bool:
+def _is_obsolete(home: VaultDirectory, generation: str, current: VaultHeader) -> bool:
     """Whether a generation was to be removed, or nothing opens it."""
     if home.has(f"vault-{generation}.header"):
         return True
-    names = [name for name in os.listdir(home.path) if name != "vault.header" and generation_of(name) is None]
+    names = [name for name in os.listdir(home.path) if name != "vault.header" and parse_generation(name) is None]
     # without its copy, another version of ``vault.header`` may open it
-    is_lost = copies.read(home, copies.name_of(in_force._replace(generation=generation))) is None
+    is_lost = copies.read(home, copies.format_copy_name(current._replace(generation=generation))) is None
     return is_lost and not any(name.startswith("vault") and "header" in name for name in names)

@@ -17,20 +17,20 @@ from ...errors import (
     UnavailableError,
     out_of_files,
 )
-from ...transports.files.descriptor import Failures
-from ...transports.files.private import denial
+from ...transports.files.descriptor import FileErrors
+from ...transports.files.private import get_denial_errno
 from .wire import STORE
 
-REPAIR = "run `fw vault repair` to recover what is readable and list what is lost"
-_LOOK_HINT = "run `fw doctor`"
+REPAIR_HINT = "run `fw vault repair` to recover what is readable and list what is lost"
+_DOCTOR_HINT = "run `fw doctor`"
 _BUSY_HINT = "another process is writing to the vault; try again, or increase the timeout (timeout=)"
 
-FAILURES = Failures(
+FAILURES = FileErrors(
     STORE,
     {
         AccessDeniedError: "check the permissions, or set FACTORYWAGER_HOME to a different directory",
         NotFoundError: "check the path for typos",
-        PlatformError: _LOOK_HINT,
+        PlatformError: _DOCTOR_HINT,
         StorageFullError: "free some space, or move the vault and set FACTORYWAGER_HOME; nothing was changed",
     },
 )
@@ -39,7 +39,7 @@ FAILURES = Failures(
 _NO_LOCKS = (errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP)
 
 # The engine's errors that can stand for one of the file system's, whose number the engine knows.
-_OF_THE_FILE_SYSTEM = ("IOError", "CantOpenError", "FullError", "ReadOnlyError", "PermissionsError")
+_FILE_SYSTEM_ERRORS = ("IOError", "CantOpenError", "FullError", "ReadOnlyError", "PermissionsError")
 
 
 def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # noqa: PLR0911 - a table
@@ -51,17 +51,17 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
         number: the errno behind an engine's error, if the engine knows it.
     """
     if isinstance(error, OSError):
-        return FAILURES.of(error, str(error.filename or path), "use", follows=False)
+        return FAILURES.translate(error, str(error.filename or path), "use", follows=False)
     kind = type(error).__name__  # apsw's classes are SQLite's result codes, by name
-    if kind in _OF_THE_FILE_SYSTEM:
-        found = _from_number(number, path)
+    if kind in _FILE_SYSTEM_ERRORS:
+        found = _translate_errno(number, path)
         if out_of_files(number) or not isinstance(found, (PlatformError, NotFoundError)):
             return found
     match kind:
         case "NotADBError" | "CorruptError" | "FormatError" | "EmptyError" | "MismatchError":
-            return CorruptError(f"{path} is damaged or belongs to a different vault", hint=REPAIR, store=STORE)
+            return CorruptError(f"{path} is damaged or belongs to a different vault", hint=REPAIR_HINT, store=STORE)
         case "FullError":
-            return _from_number(errno.ENOSPC, path)
+            return _translate_errno(errno.ENOSPC, path)
         case "BusyError" | "LockedError" if number in _NO_LOCKS:  # SQLite reports it as another process's lock
             return PlatformError(
                 f"{path} is on a file system that does not support file locks",
@@ -74,7 +74,7 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
             busy.unsent = True
             return busy
         case "ReadOnlyError" | "PermissionsError" | "AuthError":
-            return _from_number(denial(path), path)
+            return _translate_errno(get_denial_errno(path), path)
         case "CantOpenError":
             return UnavailableError(f"cannot open {path}", hint="run `fw doctor` to diagnose the problem", store=STORE)
         case "TooBigError":
@@ -85,8 +85,8 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
             )
     # Only the class and SQLite's code: the engine's message may quote a value.
     result = getattr(error, "extendedresult", None)
-    return PlatformError(f"database error {kind} in {path}", hint=_LOOK_HINT, store=STORE, native=result)
+    return PlatformError(f"database error {kind} in {path}", hint=_DOCTOR_HINT, store=STORE, native=result)
 
 
-def _from_number(number: int, path: str) -> StoreError:
-    return FAILURES.of(OSError(number, os.strerror(number)), path, "use", follows=False)
+def _translate_errno(number: int, path: str) -> StoreError:
+    return FAILURES.translate(OSError(number, os.strerror(number)), path, "use", follows=False)

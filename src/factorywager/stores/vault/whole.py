@@ -10,13 +10,13 @@ from ...errors import CorruptError
 from ...model import Ref
 from ...transports.files.descriptor import PLAIN
 from ..abilities import Former
-from ..whole import Decide, WholeEntry
-from .entries import Entries, microseconds_of, moment, moment_or_none
+from ..whole import FullEntry, MergeFunction
+from .entries import VaultEntries, from_microseconds, from_optional_microseconds, to_microseconds
 
-_HELD: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name
+_MAX_SPOOL_MEMORY: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name
 
 
-class _Place(NamedTuple):
+class _SpooledEntry(NamedTuple):
     """An entry of a snapshot: its dates, and the revision, date and size of each value."""
 
     ref: Ref
@@ -26,14 +26,14 @@ class _Place(NamedTuple):
     values: Sequence[tuple[int, int, int]]
 
 
-class WholeEntries(Entries):
+class FullVaultEntries(VaultEntries):
     """A view of `VaultEntries` that works with `FullEntry` objects."""
 
     @classmethod
-    def of(cls, entries: Entries) -> WholeEntries:
-        return cls(entries._engine, entries._sealer)
+    def of(cls, entries: VaultEntries) -> FullVaultEntries:
+        return cls(entries._engine, entries._cipher)
 
-    def snapshot(self) -> Iterator[WholeEntry]:
+    def snapshot(self) -> Iterator[FullEntry]:
         """Every entry, by service and name.
 
         The values are copied as they are, encrypted, and opened one by one afterwards: another writer waits for the
@@ -44,8 +44,8 @@ class WholeEntries(Entries):
         """
         from tempfile import SpooledTemporaryFile, gettempdir
 
-        spool = SpooledTemporaryFile(_HELD)  # noqa: SIM115 - `_opened_from` closes it
-        places: list[_Place] = []
+        spool = SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
+        places: list[_SpooledEntry] = []
         try:
             with self._engine.reading():
                 rows = self._engine.execute(
@@ -53,18 +53,18 @@ class WholeEntries(Entries):
                 )
                 for service, name, created, expires, revision in rows:
                     ref = Ref(service, name)
-                    values = [self._copied(row, spool) for row in self._versions(ref)]
-                    places.append(_Place(ref, created, expires, revision, values))
+                    values = [self._spool_row(row, spool) for row in self._versions(ref)]
+                    places.append(_SpooledEntry(ref, created, expires, revision, values))
             spool.seek(0)
         except OSError as error:
             spool.close()
-            raise PLAIN.of(error, gettempdir(), "write to") from None
+            raise PLAIN.translate(error, gettempdir(), "write to") from None
         except BaseException:
             spool.close()
             raise
-        return self._opened_from(spool, places)
+        return self._read_spool(spool, places)
 
-    def whole(self, ref: Ref) -> WholeEntry | None:
+    def get_full(self, ref: Ref) -> FullEntry | None:
         """One entry; ``None`` if it is absent."""
         rows = self._engine.execute(
             "select created, expires, revision from entries where service = ? and name = ?", ref
@@ -72,16 +72,16 @@ class WholeEntries(Entries):
         if not rows:
             return None
         created, expires, revision = rows[0]
-        return self._whole(ref, created, expires, revision, self._versions(ref))
+        return self._build_full_entry(ref, created, expires, revision, self._versions(ref))
 
-    def combine(self, given: Sequence[WholeEntry], decide: Decide) -> None:
-        """See `Copies.combine`."""
+    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction) -> None:
+        """See `Copies.merge_entries`."""
         for each in given:
-            made = decide(self.whole(each.ref), each)
+            made = decide(self.get_full(each.ref), each)
             if made is not None:
                 self.put(made)
 
-    def put(self, whole: WholeEntry) -> None:
+    def put(self, whole: FullEntry) -> None:
         """Make an entry what this one is, with its dates."""
         ref, now = whole.ref, time.time_ns() // 1000
         number = self._engine.value(
@@ -91,15 +91,15 @@ class WholeEntries(Entries):
         assert whole.present is not None
         revision = written = 0
         for at, each in enumerate((*whole.former, whole.present), number + 1):
-            revision, written = self._next_revision(), microseconds_of(each.written) or now
+            revision, written = self._next_revision(), to_microseconds(each.written) or now
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, at, revision, written, self._sealed(ref, revision, each.value)),
+                (*ref, at, revision, written, self._encrypt(ref, revision, each.value)),
             )
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?4, ?5, ?6)"
             " on conflict do update set created = ?3, modified = ?4, expires = ?5, revision = ?6",
-            (*ref, microseconds_of(whole.created) or written, written, microseconds_of(whole.expires), revision),
+            (*ref, to_microseconds(whole.created) or written, written, to_microseconds(whole.expires), revision),
         )
 
     # --- within -------------------------------------------------------------------------------
@@ -113,26 +113,28 @@ class WholeEntries(Entries):
         except CorruptError:
             return []
 
-    def _copied(self, row: tuple[Any, ...], spool: IO[bytes]) -> tuple[int, int, int]:
+    def _spool_row(self, row: tuple[Any, ...], spool: IO[bytes]) -> tuple[int, int, int]:
         revision, written, sealed = row
         spool.write(sealed)
         return revision, written, len(sealed)
 
-    def _opened_from(self, spool: IO[bytes], places: Sequence[_Place]) -> Iterator[WholeEntry]:
+    def _read_spool(self, spool: IO[bytes], places: Sequence[_SpooledEntry]) -> Iterator[FullEntry]:
         with spool:
             for ref, created, expires, revision, values in places:
                 rows = [(number, written, spool.read(size)) for number, written, size in values]
-                yield self._whole(ref, created, expires, revision, rows)
+                yield self._build_full_entry(ref, created, expires, revision, rows)
 
-    def _whole(
+    def _build_full_entry(
         self, ref: Ref, created: int, expires: int | None, revision: int, rows: Sequence[tuple[Any, ...]]
-    ) -> WholeEntry:
+    ) -> FullEntry:
         found: dict[int, Former] = {}
         for number, written, sealed in rows:
             try:
-                found[number] = Former(self._opened(ref, number, sealed), moment(written))
+                found[number] = Former(self._decrypt(ref, number, sealed), from_microseconds(written))
             except CorruptError:
                 continue
         present = found.pop(revision, None)
         lost = len(rows) - len(found) - (present is not None) or int(present is None)
-        return WholeEntry(ref, present, tuple(found.values()), moment(created), moment_or_none(expires), lost)
+        return FullEntry(
+            ref, present, tuple(found.values()), from_microseconds(created), from_optional_microseconds(expires), lost
+        )

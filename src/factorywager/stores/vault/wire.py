@@ -35,12 +35,14 @@ if TYPE_CHECKING:
 STORE = "vault"  # as `--store` and errors spell it
 FORMAT = 1  # of the header, and of how values are sealed
 KEY_BYTES = 32
-RECORDS = "records"  # ends the names of keys that a vault has without storing them: see `Sealer.own_key`
+RECORDS = (
+    "records"  # ends the names of keys that a vault has without storing them: see `ValueCipher.derive_records_key`
+)
 _NONCE_BYTES = 12
 _TAG_BYTES = 16
 _MAGIC = "factorywager-vault"
 _CHECK_BYTES = 32
-LARGEST_HEADER = 16 * 1024  # bytes
+MAX_HEADER_SIZE = 16 * 1024  # bytes
 
 # OpenSSL computes several lanes on a pool of threads: two derivations at once then deadlock (seen with OpenSSL 4.0 on
 # two cores), and the pool does not survive a fork.
@@ -62,7 +64,7 @@ class Argon2Cost(NamedTuple):
     passes: int = 3
 
     @property
-    def bearable(self) -> bool:
+    def is_acceptable(self) -> bool:
         """Whether a header may ask for it: at most eight times what this version writes, in memory and in work.
 
         A forged header must take neither all memory nor minutes.
@@ -76,7 +78,7 @@ class Argon2Cost(NamedTuple):
         )
 
 
-class Header(NamedTuple):
+class VaultHeader(NamedTuple):
     """The contents of ``vault.header``.
 
     Attributes:
@@ -108,13 +110,13 @@ class Header(NamedTuple):
 # --- the header -------------------------------------------------------------------------------
 
 
-def encode_header(header: Header) -> bytes:
+def encode_header(header: VaultHeader) -> bytes:
     """The header's file contents."""
-    text = _bound_part(header) + f"wrapped {header.wrapped.hex()}\n".encode()
+    text = _build_associated_data(header) + f"wrapped {header.wrapped.hex()}\n".encode()
     return text + b"check " + _sha256(text).hex().encode() + b"\n"
 
 
-def decode_header(data: bytes) -> Header:
+def decode_header(data: bytes) -> VaultHeader:
     """The header in ``data``.
 
     Raises:
@@ -132,7 +134,7 @@ def decode_header(data: bytes) -> Header:
         ) from None
 
 
-def _decode_header(data: bytes) -> Header:
+def _decode_header(data: bytes) -> VaultHeader:
     body, _, check = data.rpartition(b"check ")
     if check != _sha256(body).hex().encode() + b"\n":
         raise ValueError("check")
@@ -142,9 +144,9 @@ def _decode_header(data: bytes) -> Header:
     if number != FORMAT:
         from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
 
-        StoredFormat("vault.header", FORMAT).checked(number, STORE)
+        StoredFormat("vault.header", FORMAT).check_version(number, STORE)
     mode = Mode(fields.get("mode", ""))
-    header = Header(fields.get("vault", ""), fields.get("generation", ""), mode)
+    header = VaultHeader(fields.get("vault", ""), fields.get("generation", ""), mode)
     header = header._replace(wrapped=bytes.fromhex(fields.get("wrapped", "")))
     if mode is Mode.KEY_FILE:
         header = header._replace(key_file=fields.get("key-file", ""))
@@ -152,7 +154,7 @@ def _decode_header(data: bytes) -> Header:
         memory, passes, _lanes, salt = fields.get("argon2id", "").split(" ")
         cost = Argon2Cost(int(memory), int(passes))
         header = header._replace(cost=cost, salt=bytes.fromhex(salt))
-        if not cost.bearable:
+        if not cost.is_acceptable:
             raise ValueError("cost")
     if not (_is_identity(header.vault) and _is_identity(header.generation)):
         raise ValueError("identity")
@@ -161,7 +163,7 @@ def _decode_header(data: bytes) -> Header:
     return header
 
 
-def _bound_part(header: Header) -> bytes:
+def _build_associated_data(header: VaultHeader) -> bytes:
     """The lines that the wrapped master key is bound to."""
     lines = [
         f"{_MAGIC} {FORMAT}",
@@ -178,7 +180,7 @@ def _bound_part(header: Header) -> bytes:
     return "".join(f"{line}\n" for line in lines).encode("utf-8", "surrogateescape")
 
 
-def fingerprint(header: Header) -> bytes:
+def fingerprint(header: VaultHeader) -> bytes:
     """The SHA-256 of a header, which changes with every line of it."""
     return _sha256(encode_header(header))
 
@@ -188,7 +190,7 @@ def _is_identity(text: str) -> bool:
 
 
 def new_identity() -> str:
-    """A fresh `Header.vault` or `Header.generation`."""
+    """A fresh `VaultHeader.vault` or `VaultHeader.generation`."""
     return os.urandom(16).hex()
 
 
@@ -216,7 +218,7 @@ def _aesgcm() -> type[AESGCM]:
         return AESGCM
 
 
-def encode_copy(header: Header, spare: memoryview) -> LockedBuffer:
+def encode_copy(header: VaultHeader, spare: memoryview) -> LockedBuffer:
     """The contents of the header's copy.
 
     Args:
@@ -231,7 +233,7 @@ def encode_copy(header: Header, spare: memoryview) -> LockedBuffer:
     return copy
 
 
-def decode_copy(copy: LockedBuffer) -> Header:
+def decode_copy(copy: LockedBuffer) -> VaultHeader:
     """The header in a copy; the buffer then has only what follows the header.
 
     Raises:
@@ -240,7 +242,7 @@ def decode_copy(copy: LockedBuffer) -> Header:
     """
     view = copy.view
     end = len(view) - _CHECK_BYTES
-    text = bytes(view[: min(end, LARGEST_HEADER)]) if end > 0 and _sha256(view[:end]) == view[end:] else b""
+    text = bytes(view[: min(end, MAX_HEADER_SIZE)]) if end > 0 and _sha256(view[:end]) == view[end:] else b""
     # no line has a line break in it, so this is the last one
     size = text.find(b"\n", text.find(b"\ncheck ") + 1) + 1
     header = decode_header(text[:size])
@@ -258,7 +260,7 @@ def random_key() -> LockedBuffer:
     return key
 
 
-def as_digits(key: LockedBuffer) -> LockedBuffer:
+def encode_hex_key(key: LockedBuffer) -> LockedBuffer:
     """A key as stores keep it: hexadecimal digits."""
     digits = LockedBuffer(2 * KEY_BYTES)
     for at, byte in enumerate(key.view):
@@ -266,7 +268,7 @@ def as_digits(key: LockedBuffer) -> LockedBuffer:
     return digits
 
 
-def of_digits(view: memoryview) -> LockedBuffer | None:
+def decode_hex_key(view: memoryview) -> LockedBuffer | None:
     """Decode a key from hexadecimal digits; return ``None`` if they are not a valid key."""
     key = LockedBuffer(KEY_BYTES)
     try:
@@ -280,27 +282,29 @@ def of_digits(view: memoryview) -> LockedBuffer | None:
     return key
 
 
-def wrap(header: Header, key: LockedBuffer, master: LockedBuffer) -> Header:
+def wrap(header: VaultHeader, key: LockedBuffer, master: LockedBuffer) -> VaultHeader:
     """``header`` with ``master`` encrypted under ``key``."""
     nonce = os.urandom(_NONCE_BYTES)
-    return header._replace(wrapped=nonce + _aesgcm()(key.view).encrypt(nonce, master.view, _bound_part(header)))
+    return header._replace(
+        wrapped=nonce + _aesgcm()(key.view).encrypt(nonce, master.view, _build_associated_data(header))
+    )
 
 
-def unwrap(header: Header, key: LockedBuffer) -> LockedBuffer | None:
+def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
     """The master key, or ``None`` if ``key`` does not open it."""
     from cryptography.exceptions import InvalidTag
 
     nonce, sealed = header.wrapped[:_NONCE_BYTES], header.wrapped[_NONCE_BYTES:]
     master = LockedBuffer(KEY_BYTES)
     try:
-        _aesgcm()(key.view).decrypt_into(nonce, sealed, _bound_part(header), master.view)
+        _aesgcm()(key.view).decrypt_into(nonce, sealed, _build_associated_data(header), master.view)
     except InvalidTag:
         master.wipe()
         return None
     return master
 
 
-def stretch(passphrase: memoryview, header: Header) -> LockedBuffer:
+def stretch(passphrase: memoryview, header: VaultHeader) -> LockedBuffer:
     """The key derived from a passphrase: Argon2id (RFC 9106) at the header's cost."""
     from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
@@ -324,7 +328,7 @@ def _derive(master: LockedBuffer, purpose: bytes) -> LockedBuffer:
     return key
 
 
-def database_key(master: LockedBuffer) -> LockedBuffer:
+def derive_database_key(master: LockedBuffer) -> LockedBuffer:
     """The key of the database's pages."""
     return _derive(master, b"database")
 
@@ -332,7 +336,7 @@ def database_key(master: LockedBuffer) -> LockedBuffer:
 # --- values -----------------------------------------------------------------------------------
 
 
-class Sealer:
+class ValueCipher:
     """Encrypts and decrypts values with AES-256-GCM, binding each to its row.
 
     Nonces are 96 random bits: enough for 2³² values under one key (NIST SP 800-38D §8.3).  A rekey starts over.
@@ -348,13 +352,13 @@ class Sealer:
         self._view = self._key.view
         # OpenSSL keeps a cipher's key in ordinary memory until the cipher ends: each value has its own, 3 microseconds
         self._cipher = _aesgcm()
-        self._vault = _measured(vault)
+        self._vault = _prefix_length(vault)
 
-    def seal(self, ref: Ref, revision: int, value: memoryview) -> bytes:
+    def encrypt(self, ref: Ref, revision: int, value: memoryview) -> bytes:
         nonce = os.urandom(_NONCE_BYTES)
-        return nonce + self._cipher(self._view).encrypt(nonce, value, self._place(ref, revision))
+        return nonce + self._cipher(self._view).encrypt(nonce, value, self._build_row_binding(ref, revision))
 
-    def open(self, ref: Ref, revision: int, sealed: bytes) -> LockedBuffer:
+    def decrypt(self, ref: Ref, revision: int, sealed: bytes) -> LockedBuffer:
         """The value, decrypted straight into locked memory: this process has no other copy of it.
 
         Raises:
@@ -366,7 +370,9 @@ class Sealer:
             if size < 0:
                 raise self._damaged
             rest = memoryview(sealed)[_NONCE_BYTES:]
-            self._cipher(self._view).decrypt_into(sealed[:_NONCE_BYTES], rest, self._place(ref, revision), value.view)
+            self._cipher(self._view).decrypt_into(
+                sealed[:_NONCE_BYTES], rest, self._build_row_binding(ref, revision), value.view
+            )
         except self._damaged:
             value.wipe()
             raise CorruptError(
@@ -378,19 +384,19 @@ class Sealer:
             ) from None
         return value
 
-    def own_key(self, ref: Ref) -> LockedBuffer:
+    def derive_records_key(self, ref: Ref) -> LockedBuffer:
         """A key that follows from the vault's own, as 64 hexadecimal digits: every backup of the vault has it."""
-        key = _derive(self._key, b"".join((b"key ", *map(_measured, ref))))
+        key = _derive(self._key, b"".join((b"key ", *map(_prefix_length, ref))))
         try:
-            return as_digits(key)
+            return encode_hex_key(key)
         finally:
             key.wipe()
 
-    def _place(self, ref: Ref, revision: int) -> bytes:
+    def _build_row_binding(self, ref: Ref, revision: int) -> bytes:
         """The place that a value is bound to; each part has its length in front, so that no two places encode alike."""
-        return b"".join((self._vault, *map(_measured, ref), _measured(str(revision))))
+        return b"".join((self._vault, *map(_prefix_length, ref), _prefix_length(str(revision))))
 
 
-def _measured(text: str) -> bytes:
+def _prefix_length(text: str) -> bytes:
     part = text.encode()
     return len(part).to_bytes(8, "big") + part

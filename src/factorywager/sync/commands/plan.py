@@ -10,39 +10,39 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from ...cli.options import file_to_write, flag, option
+from ...cli.options import flag, option, parse_output_path
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.statuses import FOUND
-from ...transports.files.writing import write_over
+from ...cli.statuses import EXIT_FOUND
+from ...transports.files.writing import write_atomically
 from .apply import FORMAT
-from .parts import SyncOptions, document_of, list_notes, syncing, table_of
+from .parts import SyncOptions, build_plan_document, build_plan_table, list_notes, open_sync
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned
 
 
 class Options(SyncOptions):
-    save: str | None = option("--save", "FILE", "write the plan to FILE", read=file_to_write)
+    save: str | None = option("--save", "FILE", "write the plan to FILE", read=parse_output_path)
     check: bool = flag("--check", help="exit with status 20 if the stores are out of sync")
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
-    with syncing(session, options.pairing) as syncs:
+    with open_sync(session, options.pairing) as syncs:
         saves = options.save is not None and not options.dry_run
-        plan = session.run(syncs.plan_to_keep(options.consent) if saves else syncs.plan(options.consent))
-        document = document_of(session, syncs, plan, consent=options.consent)
+        plan = session.run(syncs.plan_for_saving(options.consent) if saves else syncs.plan(options.consent))
+        document = build_plan_document(session, syncs, plan, consent=options.consent)
         if options.save is not None and not options.dry_run:
             saved = {"format": FORMAT.number, **document}
-            write_over(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
+            write_atomically(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
         notes = [*list_notes(plan)]
         if options.save is not None:
-            notes.append(f"{options.done('wrote', 'write')} {options.save}")
+            notes.append(f"{options.tense('wrote', 'write')} {options.save}")
         elif not document["changes"]:
             notes.append("already in sync")
         return Result(
             lambda: document,
-            table=table_of(plan, {}),
+            table=build_plan_table(plan, {}),
             note=notes,
-            status=FOUND if options.check and document["changes"] else 0,
+            status=EXIT_FOUND if options.check and document["changes"] else 0,
         )

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from ...cli.options import ProjectOptions
 from ...cli.results import Result, Table
 from ...cli.session import Session
-from ...cli.spans import iso_of
-from ..syncs import Syncs
-from .parts import of_project
+from ...cli.spans import format_iso_seconds
+from ..syncs import Syncer
+from .parts import list_remotes
 
 if TYPE_CHECKING:
     from .documents import SyncStatus
@@ -24,10 +24,10 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
     found: list[SyncStatus] = []
-    for pairing in of_project(session).values():
-        syncs = Syncs(session.operations, session.operations, pairing, 0)
+    for pairing in list_remotes(session).values():
+        syncs = Syncer(session.operations, session.operations, pairing, 0)
         try:
-            runs, in_step = session.run(syncs.runs()), session.run(syncs.in_step())
+            runs, in_step = session.run(syncs.runs()), session.run(syncs.count_in_sync())
         finally:
             syncs.close()
         found.append(
@@ -38,7 +38,11 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
                 "direction": "both" if pairing.pulls and pairing.pushes else "pull" if pairing.pulls else "push",
                 "in_step": in_step,
                 "runs": [
-                    {"begun": iso_of(each.begun), "entries": len(each.items), "interrupted": each.unfinished}
+                    {
+                        "begun": format_iso_seconds(each.begun),
+                        "entries": len(each.items),
+                        "interrupted": each.unfinished,
+                    }
                     for each in runs
                 ],
             }

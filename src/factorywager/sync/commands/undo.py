@@ -7,35 +7,35 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import ProjectOptions, RehearsedOptions, optional
+from ...cli.options import DryRunOptions, ProjectOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import iso_of
-from ...cli.statuses import PERSON
+from ...cli.spans import format_iso_seconds
+from ...cli.statuses import EXIT_NEEDS_ATTENTION
 from ...model.plurals import format_count
-from .parts import syncing
+from .parts import open_sync
 
 if TYPE_CHECKING:
     from .documents import SyncUndone
 
 
-class Options(ProjectOptions, RehearsedOptions):
+class Options(ProjectOptions, DryRunOptions):
     pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
 
 
 def run(session: Session, options: Options) -> Result[SyncUndone]:
-    with syncing(session, options.pairing) as syncs:
+    with open_sync(session, options.pairing) as syncs:
         name = syncs.pairing.name
         if options.dry_run:
-            latest = session.run(syncs.next_undone())
-            begun, names = iso_of(latest.begun), [syncs.label(item.name) for item in latest.items]
+            latest = session.run(syncs.find_run_to_undo())
+            begun, names = format_iso_seconds(latest.begun), [syncs.label(item.name) for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
                 note=f"would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
                 f"{', '.join(names)}",
             )
         undone = session.run(syncs.undo())
-        begun = iso_of(undone.begun)
+        begun = format_iso_seconds(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
         notes = [f"undid the sync from {begun}: restored {format_count(len(restored), 'secret')}"]
@@ -44,5 +44,5 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
         return Result(
             lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
             note=notes,
-            status=PERSON if left else 0,
+            status=EXIT_NEEDS_ATTENTION if left else 0,
         )

@@ -15,37 +15,39 @@ from typing import TYPE_CHECKING, Final
 from ...cli.options import ProjectOptions, flag, option, optional
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import span
+from ...cli.spans import parse_duration_option
 from ...errors import ArgumentValueError, StoreError
-from .parts import document_of, list_notes, syncing, table_of, what
+from .parts import build_plan_document, build_plan_table, describe_change, list_notes, open_sync
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned
 
-_QUIET: Final = 0.5  # seconds after a change here, in which more may come
-_BEFORE_NEXT_TRY: Final = 5.0  # seconds, when the store here has gone away
+_DEBOUNCE: Final = 0.5  # seconds after a change here, in which more may come
+_RETRY_DELAY: Final = 5.0  # seconds, when the store here has gone away
 
 
 class Options(ProjectOptions):
     pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
     push: bool = flag("--push", help="also push local changes as soon as they happen")
-    every: int = option("--every", "DURATION", "how often to check the remote (default: 5m)", read=span, default=300)
+    every: int = option(
+        "--every", "DURATION", "how often to check the remote (default: 5m)", read=parse_duration_option, default=300
+    )
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
     changed = threading.Event()
-    with syncing(session, options.pairing):
-        session.stop_asking()  # what is wrong with the project's file is reported by now, and not tried again
+    with open_sync(session, options.pairing):
+        session.disable_prompts()  # what is wrong with the project's file is reported by now, and not tried again
     if options.push:
-        threading.Thread(target=partial(_hear, session, changed), daemon=True).start()
+        threading.Thread(target=partial(_watch_local_changes, session, changed), daemon=True).start()
     while True:
-        _bring(session, options)
+        _sync_once(session, options)
         if changed.wait(options.every * (0.8 + os.urandom(1)[0] / 640)):  # or a team's machines would ask all at once
-            threading.Event().wait(_QUIET)
+            threading.Event().wait(_DEBOUNCE)
             changed.clear()
 
 
-def _hear(session: Session, changed: threading.Event) -> None:
+def _watch_local_changes(session: Session, changed: threading.Event) -> None:
     """On a thread: notice every change here, of a store that reports them."""
     while True:
         try:
@@ -56,29 +58,29 @@ def _hear(session: Session, changed: threading.Event) -> None:
         except ArgumentValueError:
             return
         except StoreError:  # it has gone away, and may come back
-            threading.Event().wait(_BEFORE_NEXT_TRY)
+            threading.Event().wait(_RETRY_DELAY)
             changed.set()  # whatever has happened meanwhile
 
 
-def _bring(session: Session, options: Options) -> None:
+def _sync_once(session: Session, options: Options) -> None:
     """Do once what can be done; each failure and each conflict is reported once."""
     try:
-        with syncing(session, options.pairing) as syncs:
+        with open_sync(session, options.pairing) as syncs:
             syncs.pairing = syncs.pairing._replace(pushes=options.push and syncs.pairing.pushes)
             outcome = session.run(syncs.apply())
             done = {change.name for change in outcome.done}
             if done and options.json:
                 from json import dumps
 
-                session.output.line(dumps(document_of(session, syncs, outcome.plan, done, outcome.failed)))
+                session.output.line(dumps(build_plan_document(session, syncs, outcome.plan, done, outcome.failed)))
     except StoreError as error:
         session.output.warning(f"{error}; will retry")
         return
     for line in list_notes(outcome.plan):
         session.output.note(line)
     for change in outcome.done:
-        session.output.note(f"{what(outcome.plan, change)}: {outcome.plan.label(change.name)}")
-    left = table_of(outcome.plan, outcome.failed)
+        session.output.note(f"{describe_change(outcome.plan, change)}: {outcome.plan.label(change.name)}")
+    left = build_plan_table(outcome.plan, outcome.failed)
     for name, action, why in () if left is None else left.rows:
         if name not in done and action == "conflict":
             session.output.warning(f"{name}: {why}")

@@ -11,31 +11,31 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument
+from ...cli.options import DryRunOptions, argument
 from ...cli.public_keys import read_public_keys
 from ...cli.results import Result
 from ...cli.session import Session
-from ...model.ref import checked_name
-from ...stores.team.identity import MOST_RSA_BITS
+from ...model.ref import validate_name
+from ...stores.team.identity import MAX_RSA_BITS
 from .. import current
-from .list import shown
+from .list import make_team_result
 
 if TYPE_CHECKING:
     from .documents import TeamShown
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     name: str = argument("NAME", "name of the new member")
     key: str = argument("KEY", "the member's public key, or a file that lists their keys")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
-    name = checked_name(options.name)
-    keys = read_public_keys(session, options.key, "KEY", MOST_RSA_BITS)
+    name = validate_name(options.name)
+    keys = read_public_keys(session, options.key, "KEY", MAX_RSA_BITS)
     session.run(current.team(session).add(name, "\n".join(map(str, keys))))
     several = f" with {len(keys)} keys" if keys[1:] else ""
-    return shown(
+    return make_team_result(
         session,
-        f"{options.done('added', 'add')} {name}{several}"
+        f"{options.tense('added', 'add')} {name}{several}"
         + ("" if options.dry_run else "; commit the team file to give them access"),
     )

@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument
+from ...cli.options import DryRunOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
-from ...model.ref import typed
+from ...model.ref import format_ref_arguments
 from .. import current
 
 if TYPE_CHECKING:
     from ...entries.commands.documents import Stored
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     name: str = argument("NAME", "name of the secret")
     member: str = argument("MEMBER", "the member whose value to keep")
 
@@ -27,10 +27,11 @@ def run(session: Session, options: Options) -> Result[Stored]:
     ref, team = session.ref_to_write(options.name), current.team(session)
     exposed = session.run(team.status()).exposed
     session.run(team.choose(ref, options.member))
-    notes = [f"{options.done('kept', 'keep')} {options.member}'s value of {ref}"]
+    notes = [f"{options.tense('kept', 'keep')} {options.member}'s value of {ref}"]
     if ref in exposed:
         notes.append(
-            f"a removed member may know this value; replace it with `fw rotate --store team {typed(ref)} --leaked`"
+            "a removed member may know this value; replace it with `fw rotate --store team "
+            f"{format_ref_arguments(ref)} --leaked`"
         )
     return Result(
         lambda: {

@@ -12,11 +12,11 @@ import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument
+from ...cli.options import DryRunOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
-from ...model.ref import checked_name
+from ...model.ref import validate_name
 from ...project import current
 from .. import current as team_admin
 
@@ -24,29 +24,29 @@ if TYPE_CHECKING:
     from .documents import TeamBegun
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     name: str = argument("NAME", "your member name")
 
 
 def run(session: Session, options: Options) -> Result[TeamBegun]:
-    name = checked_name(options.name)
+    name = validate_name(options.name)
     session.run(team_admin.team(session).init(name))
-    notes = [f"{options.done('created', 'create')} a team with {name} as its first member"]
+    notes = [f"{options.tense('created', 'create')} a team with {name} as its first member"]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 
 
 def _connect(session: Session, options: Options) -> Iterator[str]:
     """Have the project here read the team's file."""
-    from ...project.team_file import connect
+    from ...project.team_file import connect_team_file
     from ...project.trust import Trust
 
     try:
         if current.project(session).manifest.reads_team:
             return
         was_allowed = Trust().is_allowed(current.project(session))
-        changed = connect(os.path.realpath(os.curdir), rehearse=options.dry_run)
+        changed = connect_team_file(os.path.realpath(os.curdir), rehearse=options.dry_run)
         if was_allowed and not options.dry_run:  # these lines are its user's own
-            Trust().allow(current.project_of(session, session.settings.profiles))
+            Trust().allow(current.load_project(session, session.settings.profiles))
     except NotFoundError:
         if os.path.lexists(".env"):
             yield "run `fw import --store team` to move the secrets from .env to the team file"
@@ -55,6 +55,6 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
         yield f"could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}"
     else:
-        yield f"{options.done('updated', 'update')} {changed} to use the team file"
+        yield f"{options.tense('updated', 'update')} {changed} to use the team file"
         if not options.dry_run:
             yield "run `fw allow`, then `fw sync apply`, to copy the project's secrets to the team file"

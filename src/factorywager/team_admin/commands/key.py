@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions
+from ...cli.options import DryRunOptions
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .documents import TeamKey
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 

@@ -13,7 +13,7 @@ from ...cli.session import Session
 from .. import current
 
 if TYPE_CHECKING:
-    from ...stores.team.admin import Team
+    from ...stores.team.admin import TeamStatus
     from .documents import TeamShown
 
 
@@ -22,10 +22,10 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
-    return shown(session)
+    return make_team_result(session)
 
 
-def shown(session: Session, note: str | None = None) -> Result[TeamShown]:
+def make_team_result(session: Session, note: str | None = None) -> Result[TeamShown]:
     """The team as it is now."""
     team = session.run(current.team(session).status())
     rows = [("member", line.names[0], line.at[:10], key) for line in team.members for key in line.publics]
@@ -39,7 +39,7 @@ def shown(session: Session, note: str | None = None) -> Result[TeamShown]:
     return Result(lambda: _document(session, team), table=Table(("STATE", "NAME", "SINCE", "DETAIL"), rows), note=notes)
 
 
-def _document(session: Session, team: Team) -> TeamShown:
+def _document(session: Session, team: TeamStatus) -> TeamShown:
     return {
         "path": team.path,
         "me": team.me,

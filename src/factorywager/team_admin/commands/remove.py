@@ -8,23 +8,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, argument
+from ...cli.options import DryRunOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
-from .list import shown
+from .list import make_team_result
 
 if TYPE_CHECKING:
     from .documents import TeamShown
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     name: str = argument("NAME", "name of the member")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
     session.run(current.team(session).remove(options.name))
-    return shown(
+    return make_team_result(
         session,
-        f"{options.done('removed', 'remove')} {options.name}" + ("" if options.dry_run else "; commit the team file"),
+        f"{options.tense('removed', 'remove')} {options.name}" + ("" if options.dry_run else "; commit the team file"),
     )

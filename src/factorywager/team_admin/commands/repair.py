@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions
-from ...cli.output import shown
+from ...cli.options import DryRunOptions
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CorruptError
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .documents import TeamRepaired
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 
@@ -33,7 +33,7 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
         )
     return Result(
         lambda: {"damaged": list(found), "dry_run": options.dry_run},
-        text="\n".join(map(shown, found)) if found else None,
-        note=options.done("repaired the team file", "repair the team file"),
+        text="\n".join(map(escape_text, found)) if found else None,
+        note=options.tense("repaired the team file", "repair the team file"),
         failure=failure,
     )

@@ -19,7 +19,7 @@ from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.rotation import drivers
 from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import Rotations, Task
+from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.stores.vault.store import VaultStore
 
 Make = Callable[[str, Means], Flow[Driver]]
@@ -89,12 +89,12 @@ class DriverConformance:
         assert new != old
         for _ in range(2):
             run(driver.install(new, old))
-        assert _settled(driver, new, True)
+        assert _wait_for_verdict(driver, new, True)
         assert target.accepts(_text(new))
         assert target.accepts(_text(old)) is driver.facts.overlap
         for _ in range(2):
             run(driver.revoke(old, new, sessions=False))
-        assert not _settled(driver, old, False)
+        assert not _wait_for_verdict(driver, old, False)
         assert (target.accepts(_text(old)), target.accepts(_text(new))) == (False, True)
         run(driver.install(new, old))  # as after an interruption at the very end
         assert target.accepts(_text(new))
@@ -105,7 +105,7 @@ class DriverConformance:
         first = self._stored(operations)
         rotations = _rotations(operations, make)
         journal = run(rotations.rotate(self._task(target, overlap=0)))
-        journal = _finished(rotations, journal)
+        journal = _run_to_end(rotations, journal)
         second = self._stored(operations)
         assert second != first
         assert (target.accepts(first), target.accepts(second)) == (False, True)
@@ -124,7 +124,7 @@ class DriverConformance:
         self, target: Target, operations: Operations, make: Make, driver: Driver, undo: bool
     ) -> None:
         first = self._stored(operations)
-        interrupted = _rotations(operations, changing(make, "install", after=_lose))
+        interrupted = _rotations(operations, changing(make, "install", after=_raise_timeout))
         with pytest.raises(DeadlineError):
             run(interrupted.rotate(self._task(target, overlap=0)))
         interrupted.close()
@@ -137,7 +137,7 @@ class DriverConformance:
         if undo:
             run(rotations.undo(journal))
         else:
-            _finished(rotations, journal)
+            _run_to_end(rotations, journal)
         rotations.close()
         now = self._stored(operations)
         assert (now == first) is undo
@@ -149,7 +149,7 @@ class DriverConformance:
     ) -> None:
         """It was restored from a backup, or is led by a replica that lagged, before the old value has ended."""
         old = run(operations.require(self.ref))
-        interrupted = _rotations(operations, changing(make, "revoke", before=_lose))
+        interrupted = _rotations(operations, changing(make, "revoke", before=_raise_timeout))
         with suppress(DeadlineError):  # one that accepts both waits instead
             run(interrupted.rotate(self._task(target, overlap=3600)))
         interrupted.close()
@@ -160,7 +160,7 @@ class DriverConformance:
             run(driver.install(old, new))
             run(driver.revoke(new, old, sessions=False))
         with suppress(ConflictError):  # what cannot be installed again is taken back
-            _finished(rotations, journal)
+            _run_to_end(rotations, journal)
         assert not any(each.unfinished for each in run(rotations.journals()))
         rotations.close()
         assert target.accepts(self._stored(operations))
@@ -177,12 +177,12 @@ class DriverConformance:
             with pytest.MonkeyPatch.context() as elsewhere:
                 elsewhere.setenv("FACTORYWAGER_HOME", str(tmp_path / "others"))
                 rotations = _rotations(others, make)
-                _finished(rotations, run(rotations.rotate(self._task(target, overlap=0))))
+                _run_to_end(rotations, run(rotations.rotate(self._task(target, overlap=0))))
                 rotations.close()
 
         rotations = _rotations(operations, changing(make, "install", before=rotate))
         try:
-            _finished(rotations, run(rotations.rotate(self._task(target, overlap=0))))
+            _run_to_end(rotations, run(rotations.rotate(self._task(target, overlap=0))))
             last = operations
         except StoreError:  # it was too late
             last = others
@@ -200,8 +200,8 @@ class DriverConformance:
         assert journal.stage is Stage.DONE
         assert (target.accepts(first), target.accepts(self._stored(operations))) == (False, True)
 
-    def _task(self, target: Target, **more: Any) -> Task:
-        return Task(self.ref, target.driver, target.options, **more)
+    def _task(self, target: Target, **more: Any) -> RotationTask:
+        return RotationTask(self.ref, target.driver, target.options, **more)
 
     def _stored(self, operations: Operations) -> str:
         return _text(run(operations.require(self.ref)))
@@ -211,7 +211,7 @@ def _rotations(operations: Operations, make: Make) -> Rotations:
     return Rotations(operations, make, os.environ, int(time.time()))
 
 
-def _finished(rotations: Rotations, journal: Any) -> Any:
+def _run_to_end(rotations: Rotations, journal: Any) -> Any:
     """The rotation at its end, whatever it would wait for."""
     while journal.unfinished:
         journal = run(rotations.resume(journal, waits=False))
@@ -222,7 +222,7 @@ def _text(value: Secret) -> str:
     return Secret(value.bytes).reveal()
 
 
-def _settled(driver: Driver, value: Secret, wanted: bool) -> bool:
+def _wait_for_verdict(driver: Driver, value: Secret, wanted: bool) -> bool:
     """The driver's verdict on a value, once all parts of the target had the time to agree."""
     until = time.monotonic() + driver.facts.patience
     while (accepted := run(driver.verify(value))) is not wanted and time.monotonic() < until:
@@ -256,5 +256,5 @@ def changing(
     return making
 
 
-def _lose() -> None:
+def _raise_timeout() -> None:
     raise DeadlineError("the target did not answer")

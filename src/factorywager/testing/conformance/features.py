@@ -17,7 +17,7 @@ from factorywager.errors import (
     SecretReleasedError,
 )
 from factorywager.flow import blocking
-from factorywager.operations.rehearsal import Rehearsal
+from factorywager.operations.rehearsal import DryRunOperations
 from factorywager.stores.abilities import KeepsExpiry, Lists
 from factorywager.stores.store import Store
 
@@ -55,7 +55,7 @@ class LifeConformance(Fixtures):
 
     def test_a_rehearsal_changes_nothing(self, secrets: Caller, service: str, store: Store) -> None:
         secrets.set(service, "token", "one")
-        rehearsal = Rehearsal(store)
+        rehearsal = DryRunOperations(store)
         there, new = Ref(service, "token"), Ref(service, "new")
         blocking.run(rehearsal.set(there, Secret("two")))
         blocking.run(rehearsal.set_many(service, {"token": Secret("two"), "new": Secret("two")}))

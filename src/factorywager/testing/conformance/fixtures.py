@@ -78,7 +78,7 @@ def needs(ability: type) -> Callable[[T], T]:
                 test(self, **given)
                 return
             with pytest.raises(ArgumentValueError, match=f"the {given['store'].name} store does not"):
-                _ASKED[ability](given.get("secrets") or given["keeping"], given["service"])
+                _CAPABILITY_CALLS[ability](given.get("secrets") or given["keeping"], given["service"])
 
         return adapted  # type: ignore[return-value]
 
@@ -121,7 +121,7 @@ def _first_change(secrets: Caller, service: str) -> object:
 
 
 # How each ability is asked for, where a store lacks it.
-_ASKED: dict[type, Callable[[Caller, str], object]] = {
+_CAPABILITY_CALLS: dict[type, Callable[[Caller, str], object]] = {
     Lists: lambda secrets, service: secrets.list(service),
     Watches: _first_change,
     KeepsVersions: lambda secrets, service: secrets.versions(service, "token"),

@@ -14,7 +14,7 @@ from factorywager.model import Secret
 from factorywager.operations import Operations
 from factorywager.stores.abilities import KeepsVersions, Lists
 from factorywager.stores.store import Store
-from factorywager.sync.side import ABSENT, Side, SideState
+from factorywager.sync.side import ABSENT, SideState, SyncSide
 
 from ..caller import Caller
 from .fixtures import Fixtures, needs
@@ -67,10 +67,10 @@ class RevisingConformance(Fixtures):
     """Tests of conditional writes. On a store without revisions, the value is read and compared instead."""
 
     @pytest.fixture
-    def side(self, store: Store, interactive: bool, service: str) -> Side:
-        return Side(Operations(store, interactive=interactive), service, Fingerprints())
+    def side(self, store: Store, interactive: bool, service: str) -> SyncSide:
+        return SyncSide(Operations(store, interactive=interactive), service, Fingerprints())
 
-    def test_only_a_known_state_is_replaced(self, side: Side, store: Store) -> None:
+    def test_only_a_known_state_is_replaced(self, side: SyncSide, store: Store) -> None:
         def change(value: str | None, state: SideState) -> SideState:
             return blocking.run(side.change("token", None if value is None else Secret(value), state))
 

@@ -20,7 +20,7 @@ class WatchConformance(Fixtures):
     @needs(Watches)
     def test_watch_reports_what_others_change(self, secrets: Caller, service: str, store: Store) -> None:
         seen: list[Change] = []
-        with _Watching(secrets, service, seen) as ready:
+        with _WatchThread(secrets, service, seen) as ready:
             ready()
             secrets.set(f"{service}.other", "unwatched", "1")
             secrets.set(service, "token", "one")
@@ -36,7 +36,7 @@ def _kinds(changes: list[Change]) -> list[tuple[str, str]]:
     return [(change.kind, change.name) for change in changes]
 
 
-class _Watching:
+class _WatchThread:
     """Follows ``watch`` on a thread of its own while the block runs, in either facade.
 
     Entering returns a function that writes an entry until the watch reports a change.

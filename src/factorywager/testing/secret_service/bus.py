@@ -116,18 +116,18 @@ class MessageBus:
         member = fields[HeaderFields.member]
         wants_reply = not call.header.flags & MessageFlag.no_reply_expected
         if fields.get(HeaderFields.destination) == _BUS:
-            reply = self._own(client, call, member)
+            reply = self._answer_bus_call(client, call, member)
             if wants_reply:
                 answer(reply, "")
             return
         self.calls.append(member)
-        for reply in self._served(client, call, member):
+        for reply in self._call_service(client, call, member):
             if reply.header.message_type is MessageType.signal:
                 self._broadcast(reply)
             elif wants_reply:
                 answer(reply, member)
 
-    def _served(self, client: Client, call: Message, member: str) -> list[Message]:
+    def _call_service(self, client: Client, call: Message, member: str) -> list[Message]:
         """The messages that the service sends because of a call."""
         if self._faults.strikes(Fault.RESTARTS, member):
             self.kill()
@@ -143,16 +143,16 @@ class MessageBus:
         if self.daemon is None:
             return [new_error(call, f"{_E}ServiceUnknown", "s", (f"The name {SERVICE} was not provided",))]
         if self._faults.strikes(Fault.DIES_BEFORE_ACTING, member):
-            return self._dies(call)
+            return self._kill_during_call(call)
         name = self.daemon.name
         replies = self.daemon.handle(client.name, call)
         if self._faults.strikes(Fault.DIES_BEFORE_REPLYING, member):
-            return self._dies(call)
+            return self._kill_during_call(call)
         for reply in replies:
             reply.header.fields[HeaderFields.sender] = name
         return replies
 
-    def _dies(self, call: Message) -> list[Message]:
+    def _kill_during_call(self, call: Message) -> list[Message]:
         """End the daemon as dbus-daemon reports it: first the name's signal, then the errors for unanswered calls."""
         self.kill()
         return [
@@ -207,7 +207,7 @@ class MessageBus:
         signal.header.fields[HeaderFields.sender] = _BUS
         self._broadcast(signal)
 
-    def _own(self, client: Client, call: Message, member: str) -> Message:
+    def _answer_bus_call(self, client: Client, call: Message, member: str) -> Message:
         """The bus's own answer."""
         asked = str(call.body[0]) if call.body else ""
         match member:

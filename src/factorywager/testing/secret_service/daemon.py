@@ -115,15 +115,17 @@ class Daemon:
         return "", ()
 
     def _search(self, path: str, wanted: dict[str, str]) -> Answer:
-        unlocked, locked = self._found(self._keyring.items(), wanted)
+        unlocked, locked = self._find_items(self._keyring.items(), wanted)
         return "aoao", (unlocked, locked)
 
     def _search_collection(self, path: str, wanted: dict[str, str]) -> Answer:
         collection = self._collection(path)
-        unlocked, locked = self._found([(collection, item) for item in collection.items.values()], wanted)
+        unlocked, locked = self._find_items([(collection, item) for item in collection.items.values()], wanted)
         return "ao", ([*unlocked, *locked],)
 
-    def _found(self, items: Iterable[tuple[Collection, Item]], wanted: dict[str, str]) -> tuple[list[str], list[str]]:
+    def _find_items(
+        self, items: Iterable[tuple[Collection, Item]], wanted: dict[str, str]
+    ) -> tuple[list[str], list[str]]:
         unlocked: list[str] = []
         locked: list[str] = []
         for collection, item in items:
@@ -165,7 +167,7 @@ class Daemon:
                     raise CallError(self._personality.missed, f"No such item: {each}")
                 continue
             if not self._is_unreadable(*found) and not self._faults.strikes(Fault.GET_SECRETS_OMITS):
-                secrets[each] = self._sealed(session, found[1])
+                secrets[each] = self._encrypt_secret(session, found[1])
         return "a{o(oayays)}", (secrets,)
 
     def _get_secret(self, path: str, session: str) -> Answer:
@@ -173,18 +175,18 @@ class Daemon:
         self._session(session)
         if self._is_unreadable(collection, item):
             raise CallError(_LOCKED, "Cannot get secret of a locked object")
-        return "(oayays)", (self._sealed(session, item),)
+        return "(oayays)", (self._encrypt_secret(session, item),)
 
     def _set_secret(self, path: str, secret: tuple[Any, ...]) -> Answer:
         collection, item = self._item(path)
         if self._is_locked(collection, item):
             raise CallError(_LOCKED, "Cannot set secret of a locked item")
-        item.value, item.content_type = self._opened_secret(secret), secret[3]
+        item.value, item.content_type = self._decrypt_secret(secret), secret[3]
         return "", ()
 
     def _create_item(self, path: str, properties: dict[str, Variant], secret: tuple[Any, ...], replace: bool) -> Answer:
         collection = self._collection(path)
-        value = self._opened_secret(secret)
+        value = self._decrypt_secret(secret)
         if collection.locked and not self._writes_prompt:
             raise CallError(_LOCKED, "Cannot create an item in a locked collection")
         attributes = properties.get(f"{_S}Item.Attributes", ("a{ss}", {}))[1]
@@ -355,13 +357,13 @@ class Daemon:
             raise CallError(unknown or self._personality.stale, "Can't find session")
         return session
 
-    def _sealed(self, session: str, item: Item) -> tuple[str, bytes, bytes, str]:
+    def _encrypt_secret(self, session: str, item: Item) -> tuple[str, bytes, bytes, str]:
         held = b"" if self._is_locked(*self._item(item.path)) else item.value
         iv, value = self._sessions[session][1].encrypt(held)
         self._opened.discard((self._client, item.path))  # "allow once"
         return session, iv, value, item.content_type
 
-    def _opened_secret(self, secret: tuple[Any, ...]) -> bytes:
+    def _decrypt_secret(self, secret: tuple[Any, ...]) -> bytes:
         path, iv, value, _ = secret
         try:
             return self._session(path, self._personality.undecipherable).decrypt(bytes(iv), bytes(value))

@@ -59,7 +59,7 @@ class EncryptedSession:
             encryptor = Cipher(algorithms.AES(self._key), modes.CBC(iv)).encryptor()
             sealed = encryptor.update(padded) + encryptor.finalize()
             # With another key one value in 256 still seems to have valid padding; a test must not depend on that.
-            if self._key == self._theirs or not _opens(self._theirs, iv, sealed):
+            if self._key == self._theirs or not _can_decrypt(self._theirs, iv, sealed):
                 return iv, sealed
 
     def decrypt(self, iv: bytes, value: bytes) -> bytes:
@@ -67,7 +67,7 @@ class EncryptedSession:
         if self._key != self._theirs:
             raise WrongKeyError
         try:
-            return _decrypted(self._key, iv, value)
+            return _decrypt(self._key, iv, value)
         except ValueError:
             raise WrongKeyError from None
 
@@ -86,7 +86,7 @@ def agree(theirs: bytes, *, pads: bool, zero_secret: bool, zero_public: bool) ->
     while _starts_with_zero(shared) is not zero_secret or _starts_with_zero(public) is not zero_public:
         public, shared = public * 2 % _PRIME, shared * peer % _PRIME  # the next exponent's
     right = shared.to_bytes(_BYTES, "big")
-    session = EncryptedSession(_derived(right if pads else right.lstrip(b"\0")), _derived(right))
+    session = EncryptedSession(_derive_key(right if pads else right.lstrip(b"\0")), _derive_key(right))
     return public.to_bytes(_BYTES, "big").lstrip(b"\0"), session
 
 
@@ -94,19 +94,19 @@ def _starts_with_zero(number: int) -> bool:
     return number >> (8 * (_BYTES - 1)) == 0
 
 
-def _derived(secret: bytes) -> bytes:
+def _derive_key(secret: bytes) -> bytes:
     return HKDF(SHA256(), 16, None, b"").derive(secret)
 
 
-def _decrypted(key: bytes, iv: bytes, value: bytes) -> bytes:
+def _decrypt(key: bytes, iv: bytes, value: bytes) -> bytes:
     decryptor = Cipher(algorithms.AES(key), modes.CBC(iv)).decryptor()
     unpadder = PKCS7(128).unpadder()
     return unpadder.update(decryptor.update(value) + decryptor.finalize()) + unpadder.finalize()
 
 
-def _opens(key: bytes, iv: bytes, value: bytes) -> bool:
+def _can_decrypt(key: bytes, iv: bytes, value: bytes) -> bool:
     try:
-        _decrypted(key, iv, value)
+        _decrypt(key, iv, value)
     except ValueError:
         return False
     return True

@@ -48,7 +48,7 @@ class Fault(Enum):
 
 
 @dataclass
-class _Armed:
+class _ArmedFault:
     fault: Fault
     member: str | None
     skip: int
@@ -59,7 +59,7 @@ class Faults:
     """The faults that are armed."""
 
     def __init__(self) -> None:
-        self._armed: list[_Armed] = []
+        self._armed: list[_ArmedFault] = []
 
     def arm(self, fault: Fault, member: str | None = None, *, skip: int = 0, times: int | None = None) -> None:
         """Arm a fault.
@@ -69,7 +69,7 @@ class Faults:
             skip: calls that still succeed.
             times: how often it strikes; ``None`` for always.
         """
-        self._armed.append(_Armed(fault, member, skip, times))
+        self._armed.append(_ArmedFault(fault, member, skip, times))
 
     def disarm(self) -> None:
         """Disarm all of them."""

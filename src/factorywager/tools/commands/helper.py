@@ -12,23 +12,23 @@ from typing import TYPE_CHECKING, cast
 
 from ...cli.options import CommonOptions, argument, flag, remaining
 from ...cli.output import write
-from ...cli.reader import read
+from ...cli.reader import parse_options
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
 from ...model.ref import HELPERS
-from ...model.settings import FORWARDED, knows_broker
+from ...model.settings import FORWARDED, has_broker_address
 from .. import registry
-from ..helpers.question import Question, ToolReply, line
+from ..helpers.question import CredentialRequest, ToolReply, require_single_line
 
 if TYPE_CHECKING:
     from ...operations import Operations
-    from ..interfaces import Greets, Tool, Wary
+    from ..interfaces import ForwardingTool, GreetingTool, Tool
 
 
 class Options(CommonOptions):
-    tool: str = argument("TOOL", f"the calling tool: {', '.join(registry.ANSWERED)}", choices=registry.ANSWERED)
+    tool: str = argument("TOOL", f"the calling tool: {', '.join(registry.HELPER_TOOLS)}", choices=registry.HELPER_TOOLS)
     words: tuple[str, ...] = remaining("WORD", "arguments added by the tool (get, store, …), or the name of the secret")
     cargo_plugin: bool = flag("--cargo-plugin", help="ignored; cargo passes this option")
 
@@ -45,23 +45,23 @@ def run(session: Session, options: Options) -> Result[None]:
             return Result()
     tool = registry.helper(options.tool)
     if hasattr(tool, "GREETING"):
-        reply = _greeted(session, options, cast("Greets", tool))
+        reply = _greet_and_reply(session, options, cast("GreetingTool", tool))
     else:
-        reply = _reply(session, options, tool, _input(session) if tool.reads(options.words) else b"")
+        reply = _reply(session, options, tool, _read_input(session) if tool.reads(options.words) else b"")
     return Result(value=Secret(reply.data), newline=False, status=reply.status)
 
 
-def _greeted(session: Session, options: Options, tool: Greets) -> ToolReply:
+def _greet_and_reply(session: Session, options: Options, tool: GreetingTool) -> ToolReply:
     """Greet, then answer one line, with the options that it has besides those of the command line."""
     write(tool.GREETING)
-    data = _input(session, line=True)
+    data = _read_input(session, line=True)
     try:
         more = tool.options(data)
         if more:
-            options = read(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
-            session = Session(session.command, options, session.output, alone=session.alone)
+            options = parse_options(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
+            session = Session(session.command, options, session.output, alone=session.ends_process)
     except FactoryWagerError as error:
-        return _failed(session, options, tool, error)
+        return _report_failure(session, options, tool, error)
     try:
         return _reply(session, options, tool, data)
     finally:
@@ -75,30 +75,30 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
         question = tool.question(options.words, data, os.environ)
         if isinstance(question, ToolReply):
             return question
-        if hasattr(tool, "is_own") and not cast("Wary", tool).is_own(question, _asker(session)):
+        if hasattr(tool, "is_own") and not cast("ForwardingTool", tool).is_own(question, _read_parent_name(session)):
             raise ArgumentValueError(
                 "rejected a git or sudo password prompt that came through ssh",
                 hint="the remote server may have sent this prompt; run the command in a terminal to see it",
             )
         places = question.places
-        if knows_broker():
-            from ..placeholders import admits
+        if has_broker_address():
+            from ..placeholders import should_answer
 
-            if not admits(question, _asker(session)):
+            if not should_answer(question, _read_parent_name(session)):
                 return ToolReply()
         if question.act != "store":
             session.allow_protected(program=[options.tool])
         elif question.value is None:
-            question = question._replace(value=_typed(session, question))
+            question = question._replace(value=_prompt_for_value(session, question))
         from ..helpers.lookup import respond  # git often has questions that need no store
 
         service = options.service or HELPERS
         return session.run(respond(_choose_store(session, service, question), service, tool, question))
     except FactoryWagerError as error:
-        return _failed(session, options, tool, error, *places[:1])
+        return _report_failure(session, options, tool, error, *places[:1])
 
 
-def _choose_store(session: Session, service: str, question: Question) -> Operations:
+def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
     """Under `fw ssh`, credentials that were not forwarded come from this machine's own store, if that has them."""
     if session.settings.store == FORWARDED:
         from ...stores.forwarded.own_store import find_own_store
@@ -106,41 +106,43 @@ def _choose_store(session: Session, service: str, question: Question) -> Operati
 
         name = find_own_store(session.settings)
         if name is not None and not session.run(has_credentials(session.operations, service, question)):
-            own = session.once(lambda _: session.another(name))
+            own = session.get_cached(lambda _: session.open_store(name))
             if session.run(has_credentials(own, service, question)):
                 return own
     return session.operations
 
 
-def _asker(session: Session) -> str:
+def _read_parent_name(session: Session) -> str:
     """The name of the program that has started this one; empty where the system does not report it."""
-    from ...transports.files.reading import read_found
+    from ...transports.files.reading import read_regular_file
 
     try:
-        return read_found(f"/proc/{session.parent}/comm", 64).decode(errors="replace").strip()
+        return read_regular_file(f"/proc/{session.parent_pid}/comm", 64).decode(errors="replace").strip()
     except OSError:
         return ""
 
 
-def _typed(session: Session, question: Question) -> Secret:
+def _prompt_for_value(session: Session, question: CredentialRequest) -> Secret:
     """The value to store, typed at the terminal: the tool has standard input."""
     value = session.prompts.secret(question.prompt)
     with value.bytes as view:
-        line(bytes(view), question.tool)
+        require_single_line(bytes(view), question.tool)
     return value
 
 
-def _failed(session: Session, options: Options, tool: Tool, error: FactoryWagerError, place: str = "") -> ToolReply:
-    from ..helpers.failures import remember
+def _report_failure(
+    session: Session, options: Options, tool: Tool, error: FactoryWagerError, place: str = ""
+) -> ToolReply:
+    from ..helpers.failures import record_failure
 
-    remember(options.tool, place, error)
+    record_failure(options.tool, place, error)
     reply = tool.failed(error)
     if not reply.explains:
         session.output.error(error)
     return reply
 
 
-def _input(session: Session, *, line: bool = False) -> bytes:
+def _read_input(session: Session, *, line: bool = False) -> bytes:
     from ...cli.terminal.secret_input import read_stdin
 
     with Secret.adopt(read_stdin(session.start_deadline(), line=line)).lease() as view:

@@ -16,8 +16,8 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, flag, optional, remaining
-from ...cli.output import shown
+from ...cli.options import DryRunOptions, flag, optional, remaining
+from ...cli.output import escape_text
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
@@ -26,8 +26,8 @@ from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
 from ...project import current
 from ...stores.forwarded.own_store import find_own_store
-from ...transports.repositories import top_of
-from ..registry import AGENTS, SET_UP
+from ...transports.repositories import find_worktree_root
+from ..registry import AGENTS, INTEGRATION_TOOLS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from .documents import Integrable, Integrated, IntegratedFile
 
 
-class Options(RehearsedOptions):
-    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*SET_UP, *AGENTS))}")
+class Options(DryRunOptions):
+    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}")
     places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
     undo: bool = flag("--undo", help="remove the setup, and write the credentials back")
     list: bool = flag("--list", help="list the tools and whether each uses the store")
@@ -45,14 +45,16 @@ class Options(RehearsedOptions):
 
 def run(session: Session, options: Options) -> Result[Integrated | list[Integrable]]:
     if options.list:
-        options.alone("--list")
-        return _listed(session)
+        options.reject_other_options("--list")
+        return _list_tools(session)
     tool = options.tool
-    if tool not in (*SET_UP, *AGENTS):
-        near = suggest_name(tool or "", (*SET_UP, *AGENTS))
+    if tool not in (*INTEGRATION_TOOLS, *AGENTS):
+        near = suggest_name(tool or "", (*INTEGRATION_TOOLS, *AGENTS))
         raise ArgumentValueError(
             "unknown tool" if tool else "specify the tool to configure",
-            hint=f"did you mean `fw integrate {near}`?" if near else f"use one of: {', '.join((*SET_UP, *AGENTS))}",
+            hint=f"did you mean `fw integrate {near}`?"
+            if near
+            else f"use one of: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}",
         )
     if options.service is not None:
         raise ArgumentValueError(
@@ -73,12 +75,12 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             )
         outcome = session.run(integrations.undo(tool))
         for name, reason in outcome.omitted:
-            session.output.warning(shown(f"cannot write {name} back: {reason}"))
-        return _reported(tool, options, outcome)
+            session.output.warning(escape_text(f"cannot write {name} back: {reason}"))
+        return _build_result(tool, options, outcome)
     outcome = session.run(integrations.integrate(tool, options.places))
-    result = _reported(tool, options, outcome)
+    result = _build_result(tool, options, outcome)
     for warning in outcome.warnings:
-        session.output.warning(shown(warning))
+        session.output.warning(escape_text(warning))
     usual = session.providers.choice(Settings.current())
     if session.other_store is not None and session.other_store != usual.find_name(session.operations.terms()):
         session.output.warning(
@@ -93,11 +95,11 @@ def _open_integrations(session: Session, tool: str = "", root: str | None = None
 
     own = find_own_store(session.settings, create=bool(tool))  # under `fw ssh`, the setup must outlast the connection
     return Integrations(
-        session.operations if own is None else session.once(lambda _: session.another(own)),
+        session.operations if own is None else session.get_cached(lambda _: session.open_store(own)),
         int(time.time()),
         {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
         store=session.other_store,
-        accept=accepting(session, tool),
+        accept=make_unverified_prompt(session, tool),
         root=root,
     )
 
@@ -110,24 +112,27 @@ def _find_project(session: Session) -> str | None:
 
 def _find_checkout() -> str:
     """An agent's files outlast a manifest that `fw import --undo` has removed."""
-    return top_of(os.getcwd()) or os.getcwd()
+    return find_worktree_root(os.getcwd()) or os.getcwd()
 
 
-def accepting(session: Session, tool: str) -> Callable[[str], bool]:
+def make_unverified_prompt(session: Session, tool: str) -> Callable[[str], bool]:
     """Ask a person whether a login may move although the tool cannot show that it gets it."""
 
     def accept(login: str) -> bool:
-        why = f"Cannot verify that {tool} can read {shown(login)}, because the store must be unlocked interactively."
+        why = (
+            f"Cannot verify that {tool} can read {escape_text(login)}, "
+            "because the store must be unlocked interactively."
+        )
         return session.at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
 
     return accept
 
 
-def asked(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list[str]:
+def describe_verifications(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list[str]:
     """The logins that the tool has got from the store, a line for each way in which it asks."""
     ways: dict[tuple[str, bool], list[str]] = {}
     for each in outcome.asked:
-        ways.setdefault((shown(each.command), each.answered), []).append(shown(each.login))
+        ways.setdefault((escape_text(each.command), each.answered), []).append(escape_text(each.login))
     lines = []
     for (command, answered), names in ways.items():
         logins = ", ".join(names)
@@ -140,37 +145,39 @@ def asked(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list
     return lines
 
 
-def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:
+def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:
     files: list[IntegratedFile] = [
         {"path": each.path, "difference": each.difference(back=options.undo)} for each in outcome.files
     ]
-    lines = [shown(line) for file in files for line in (file["path"], *file["difference"])]
+    lines = [escape_text(line) for file in files for line in (file["path"], *file["difference"])]
     if not files:
         notes = [f"{tool} is already set up"]
     elif options.undo:
-        done = options.done(f"restored the {tool} configuration", f"restore the {tool} configuration")
+        done = options.tense(f"restored the {tool} configuration", f"restore the {tool} configuration")
         notes = [
             f"{done}{', without the credentials named above' if outcome.omitted else ''}; secrets remain in the store"
         ]
     elif tool in AGENTS:
-        notes = [f"{options.done('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]
+        notes = [f"{options.tense('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]
     else:
         notes = [
-            options.done(
+            options.tense(
                 f"{tool} now gets its credentials from the store",
                 f"configure {tool} to get its credentials from the store",
             )
         ]
-    notes += [f"{options.done('moved', 'move')} {shown(name)} from plaintext to the store" for name in outcome.stored]
-    notes += [f"{shown(name)} had another value, which its history keeps" for name in outcome.replaced]
-    notes += [f"{options.done('wrote', 'write')} {shown(name)} back in plaintext" for name in outcome.restored]
-    notes += asked(tool, outcome, options.dry_run)
+    notes += [
+        f"{options.tense('moved', 'move')} {escape_text(name)} from plaintext to the store" for name in outcome.stored
+    ]
+    notes += [f"{escape_text(name)} had another value, which its history keeps" for name in outcome.replaced]
+    notes += [f"{options.tense('wrote', 'write')} {escape_text(name)} back in plaintext" for name in outcome.restored]
+    notes += describe_verifications(tool, outcome, options.dry_run)
     if outcome.entry:
         store = f"--store {quote_argument(options.store)} " if options.store else ""
-        line = f"fw set {store}--service com.factorywager.helpers {quote_argument(shown(outcome.entry))}"
+        line = f"fw set {store}--service com.factorywager.helpers {quote_argument(escape_text(outcome.entry))}"
         notes.append(f"no credentials are stored for it yet; run `{line}`")
     if outcome.advice:
-        notes.append(shown(outcome.advice))
+        notes.append(escape_text(outcome.advice))
     return Result(
         lambda: {
             "tool": tool,
@@ -189,12 +196,12 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
     )
 
 
-def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
+def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
     from ..integrations.agents import check_server
-    from ..integrations.states import states
+    from ..integrations.states import list_integration_states
 
     root = _find_project(session)
-    found = states(root=root or _find_checkout())
+    found = list_integration_states(root=root or _find_checkout())
     try:
         recorded = session.run(_open_integrations(session).list_recorded())
     except FactoryWagerError as error:
@@ -209,11 +216,11 @@ def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
         except FactoryWagerError as error:
             session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
-    rows = [(each.tool, _state(each.tool, each.integrated, each.startable), each.path) for each in found]
+    rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), each.path) for each in found]
     return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
 
 
-def _state(tool: str, integrated: bool, startable: bool) -> str:
+def _describe_state(tool: str, integrated: bool, startable: bool) -> str:
     if not integrated:
         return "no"
     if startable:

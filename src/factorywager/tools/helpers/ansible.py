@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import FactoryWagerError
-from .question import FoundCredential, Question, ToolReply, line
+from .question import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _UNKNOWN: Final = 2  # ansible's status for "there is no such label here" (lib/ansible/parsing/vault)
 _FAILED: Final = 1
@@ -16,15 +16,15 @@ def reads(words: Sequence[str]) -> bool:
     return False
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
-    return Question("ansible", "get", (words[-1] if words else "default",))
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    return CredentialRequest("ansible", "get", (words[-1] if words else "default",))
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply(b"", _UNKNOWN)
     with found.value.bytes as view:
-        return ToolReply(line(bytes(view), "ansible") + b"\n")
+        return ToolReply(require_single_line(bytes(view), "ansible") + b"\n")
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

@@ -9,22 +9,22 @@ import json
 from collections.abc import Mapping, Sequence
 
 from ...errors import AuthenticationError, CorruptError, FactoryWagerError
-from ...stores.aws.stored_key import HINT, members
-from .question import FoundCredential, Question, ToolReply
+from ...stores.aws.stored_key import HINT, parse_credential_fields
+from .question import CredentialRequest, FoundCredential, ToolReply
 
 
 def reads(words: Sequence[str]) -> bool:
     return False
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     profile = words[0] if words else environment.get("AWS_PROFILE") or "default"
-    return Question("aws", "get", (profile,), required=True)
+    return CredentialRequest("aws", "get", (profile,), required=True)
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     text = found.value.reveal() if found and found.value else ""
-    said = keys_of(text)
+    said = parse_keys(text)
     if not said.get("AccessKeyId") or not said.get("SecretAccessKey"):
         raise CorruptError("the value does not contain AWS credentials", hint=HINT)
     expires = said.get("Expiration")
@@ -36,9 +36,9 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     return ToolReply(json.dumps({"Version": 1, **said}).encode() + b"\n")
 
 
-def keys_of(text: str) -> dict[str, str]:
+def parse_keys(text: str) -> dict[str, str]:
     """The credential that a value has, by the keys of the answer."""
-    return {name: value for name, value in members(text).items() if name != "Region"}
+    return {name: value for name, value in parse_credential_fields(text).items() if name != "Region"}
 
 
 def _is_past(text: str) -> bool:

@@ -11,14 +11,14 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ...errors import ArgumentValueError, FactoryWagerError
-from .question import FoundCredential, Question, ToolReply, line, up_to_host
+from .question import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
 
 
 def reads(words: Sequence[str]) -> bool:
     return True
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     try:
         said: Any = json.loads(data)
         url = said["uri"].partition("?")[0].partition("#")[0]
@@ -28,14 +28,16 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         raise ArgumentValueError("invalid Bazel request: expected `get` and a URI on standard input")
     scheme, _, rest = url.partition("://")
     web = f"https://{rest}" if scheme == "grpcs" else url  # a cache and its web page have one login
-    return Question("bazel", "get", tuple(dict.fromkeys((*up_to_host(url), *up_to_host(web)))), None)
+    return CredentialRequest(
+        "bazel", "get", tuple(dict.fromkeys((*list_url_prefixes(url), *list_url_prefixes(web)))), None
+    )
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply(b'{"headers":{}}\n')
     with found.value.bytes as view:
-        value = line(bytes(view), "an HTTP header")
+        value = require_single_line(bytes(view), "an HTTP header")
     scheme = "Bearer"
     if found.user:
         scheme, value = "Basic", b64encode(found.user.encode() + b":" + value)

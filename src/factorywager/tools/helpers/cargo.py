@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
-from .question import FoundCredential, Question, ToolReply, line
+from .question import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 GREETING: Final = b'{"v":[1]}\n'
 
@@ -25,28 +25,28 @@ def reads(words: Sequence[str]) -> bool:
 
 def options(data: bytes) -> Sequence[str]:
     """The words behind this program's name in cargo's configuration; cargo passes them within the request."""
-    return [str(each) for each in _read(data).get("args", ())]
+    return [str(each) for each in _parse_request(data).get("args", ())]
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
-    said = _read(data)
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    said = _parse_request(data)
     index = str(said.get("registry", {}).get("index-url", ""))
     if not index:
         raise ArgumentValueError("invalid cargo request: no registry specified")
     places = ("crates.io", index) if index in _CRATES_IO else (index, index.removeprefix("sparse+").rstrip("/"))
     kind = said.get("kind")
     if kind == "get":
-        return Question("cargo", "get", places)
+        return CredentialRequest("cargo", "get", places)
     if kind == "logout":
-        return Question("cargo", "erase", places)
+        return CredentialRequest("cargo", "erase", places)
     if kind != "login":
         return _error({"kind": "operation-not-supported"})
     token, page = said.get("token"), said.get("login-url")
-    value = Secret(line(str(token).strip().encode(), "cargo")) if token else None
-    return Question("cargo", "store", places, value=value, prompt=f"Token from {page or places[0]}")
+    value = Secret(require_single_line(str(token).strip().encode(), "cargo")) if token else None
+    return CredentialRequest("cargo", "store", places, value=value, prompt=f"Token from {page or places[0]}")
 
 
-def _read(data: bytes) -> dict[str, Any]:
+def _parse_request(data: bytes) -> dict[str, Any]:
     try:
         said = json.loads(data)
     except ValueError:
@@ -56,23 +56,23 @@ def _read(data: bytes) -> dict[str, Any]:
     return said
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None:
         return _error({"kind": "not-found"})
     if question.act != "get" or found.value is None:
-        return _written({"Ok": {"kind": "login" if question.act == "store" else "logout"}})
+        return _json_reply({"Ok": {"kind": "login" if question.act == "store" else "logout"}})
     with found.value.bytes as view:
-        token = line(bytes(view), "cargo").decode()
+        token = require_single_line(bytes(view), "cargo").decode()
     # "never" would start this program for each request, a hundred times while `cargo publish` waits
-    return _written({"Ok": {"kind": "get", "token": token, "cache": "session", "operation_independent": True}})
+    return _json_reply({"Ok": {"kind": "get", "token": token, "cache": "session", "operation_independent": True}})
 
 
-def _written(document: Mapping[str, Any]) -> ToolReply:
+def _json_reply(document: Mapping[str, Any]) -> ToolReply:
     return ToolReply(json.dumps(document).encode() + b"\n")
 
 
 def _error(what: Mapping[str, Any]) -> ToolReply:
-    return _written({"Err": what})
+    return _json_reply({"Err": what})
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
-from .question import FoundCredential, Question, ToolReply
+from .question import CredentialRequest, FoundCredential, ToolReply
 
 # docker-credential-helpers, credentials/error.go
 _NOT_FOUND: Final = "credentials not found in native keychain"
@@ -29,12 +29,12 @@ def reads(words: Sequence[str]) -> bool:
     return not words or words[-1] != "version"
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     act = words[-1] if words else ""
     if act == "list":
-        return Question("docker", "list")
+        return CredentialRequest("docker", "list")
     if act == "store":
-        return _storing(data)
+        return _parse_store_request(data)
     if act == "version":
         version = sys.modules[__name__.partition(".")[0]].__dict__["__version__"]
         return ToolReply(f"docker-credential-factorywager (factorywager) {version}\n".encode())
@@ -42,11 +42,11 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
     server = data.decode("utf-8", "surrogateescape").strip()
     if not server:
-        return _refused(_NO_SERVER)
-    return Question("docker", "get" if act == "get" else "erase", _places(server), None, sole=True)
+        return _error_reply(_NO_SERVER)
+    return CredentialRequest("docker", "get" if act == "get" else "erase", _registry_aliases(server), None, sole=True)
 
 
-def _storing(data: bytes) -> Question | ToolReply:
+def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:
     try:
         said: dict[str, Any] = json.loads(data)
         server, user, value = (str(said.get(name) or "") for name in ("ServerURL", "Username", "Secret"))
@@ -55,13 +55,13 @@ def _storing(data: bytes) -> Question | ToolReply:
     if not said:  # outside of the handler: the error of `json` holds the text, and with it the secret
         raise ArgumentValueError("invalid Docker request: no credentials provided")
     if not server:
-        return _refused(_NO_SERVER)
+        return _error_reply(_NO_SERVER)
     if not user:
-        return _refused(_NO_USER)
-    return Question("docker", "store", _places(server), user, Secret(value), sole=True)
+        return _error_reply(_NO_USER)
+    return CredentialRequest("docker", "store", _registry_aliases(server), user, Secret(value), sole=True)
 
 
-def _places(server: str) -> tuple[str, ...]:
+def _registry_aliases(server: str) -> tuple[str, ...]:
     """The server as docker writes it, then without scheme and version: docker has several spellings for a registry."""
     bare = server.partition("://")[2] or server
     bare = bare.rstrip("/")
@@ -70,24 +70,24 @@ def _places(server: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys((server, bare, *(_HUB if bare in _HUB else ()))))
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if question.act == "list":
-        return ToolReply(_written(dict(found.users) if found else {}))
+        return ToolReply(_encode_json(dict(found.users) if found else {}))
     if question.act != "get":
         return ToolReply()
     if found is None or found.value is None:
-        return _refused(_NOT_FOUND)
+        return _error_reply(_NOT_FOUND)
     server = question.places[0]
-    return ToolReply(_written({"ServerURL": server, "Username": found.user, "Secret": found.value.reveal()}))
+    return ToolReply(_encode_json({"ServerURL": server, "Username": found.user, "Secret": found.value.reveal()}))
 
 
-def _written(document: Mapping[str, str]) -> bytes:
+def _encode_json(document: Mapping[str, str]) -> bytes:
     return json.dumps(document).encode() + b"\n"
 
 
-def _refused(sentence: str) -> ToolReply:
+def _error_reply(sentence: str) -> ToolReply:
     return ToolReply(sentence.encode() + b"\n", 1)
 
 
 def failed(error: FactoryWagerError) -> ToolReply:
-    return _refused(str(error))
+    return _error_reply(str(error))

@@ -11,24 +11,24 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
-from ...detection.login import without_login
+from ...detection.login import strip_login
 from ...errors import FactoryWagerError
 from ...model.home import state_directory
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
 from ...transports.files.private import make_directory
 from ...transports.files.reading import read_owned
-from ...transports.files.writing import append, write_over
+from ...transports.files.writing import append, write_atomically
 
 # The reason for the requests of tools that `tools.integrations` has started: their failures are reported at once.
-TRIAL: Final = "factorywager integrate makes sure of the answer"
+VERIFICATION_REASON: Final = "factorywager integrate makes sure of the answer"
 
-_LONGEST: Final = 1 << 16  # bytes of the file; then only the latest are kept
-_KEPT: Final = 50
-_LONGEST_PLACE: Final = 200  # characters: places come from other programs
+_MAX_LOG_SIZE: Final = 1 << 16  # bytes of the file; then only the latest are kept
+_LINES_KEPT: Final = 50
+_MAX_PLACE_LENGTH: Final = 200  # characters: places come from other programs
 
 
-class Failure(NamedTuple):
+class HelperFailure(NamedTuple):
     """A request that failed.
 
     Attributes:
@@ -48,38 +48,38 @@ def _path() -> str | None:
     return state and f"{state}{os.sep}helpers.log"
 
 
-def remember(tool: str, place: str, error: FactoryWagerError) -> None:
+def record_failure(tool: str, place: str, error: FactoryWagerError) -> None:
     """Write a failure down; one that cannot be written is lost, since the tool waits for its answer."""
     path = _path()
-    if path is None or Settings.current().reason == TRIAL:
+    if path is None or Settings.current().reason == VERIFICATION_REASON:
         return
-    place = without_login(place).partition("?")[0][:_LONGEST_PLACE]
-    line = json.dumps(Failure(int(time.time()), tool, place, error.code)).encode() + b"\n"
+    place = strip_login(place).partition("?")[0][:_MAX_PLACE_LENGTH]
+    line = json.dumps(HelperFailure(int(time.time()), tool, place, error.code)).encode() + b"\n"
     try:
         make_directory(os.path.dirname(path))
-        before = read_owned(path, 2 * _LONGEST) or b""
+        before = read_owned(path, 2 * _MAX_LOG_SIZE) or b""
         if not before:
-            write_over(path, line, 0o600)
-        elif len(before) > _LONGEST:
-            write_over(path, b"".join([*before.splitlines(keepends=True)[-_KEPT:], line]), 0o600)
+            write_atomically(path, line, 0o600)
+        elif len(before) > _MAX_LOG_SIZE:
+            write_atomically(path, b"".join([*before.splitlines(keepends=True)[-_LINES_KEPT:], line]), 0o600)
         else:
             append(path, line)
     except FactoryWagerError:
         return
 
 
-def latest(number: int) -> Sequence[Failure]:
+def read_recent_failures(number: int) -> Sequence[HelperFailure]:
     """The last ones, the latest first."""
     path = _path()
     try:
-        lines = ((path and read_owned(path, 2 * _LONGEST)) or b"").splitlines()
+        lines = ((path and read_owned(path, 2 * _MAX_LOG_SIZE)) or b"").splitlines()
     except FactoryWagerError:
         return []
     found = []
     for each in reversed(lines[-number:]):
         try:
             when, tool, place, code = json.loads(each)
-            found.append(Failure(int(when), str(tool), str(place), str(code)))
+            found.append(HelperFailure(int(when), str(tool), str(place), str(code)))
         except (ValueError, TypeError):
             continue  # a line that was cut off
     return found

@@ -13,21 +13,21 @@ from typing import Final
 from ...errors import ArgumentValueError, CorruptError, FactoryWagerError
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
-from .question import FoundCredential, Question, ToolReply, line, up_to_host
+from .question import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
 
 # The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
-_ANYBODY: Final = "x-access-token"
+_TOKEN_USER: Final = "x-access-token"  # noqa: S105
 
 # Capabilities, from git 2.46 on.  With the second one git returns to a helper what it has answered for itself.
 _BEARERS: Final = "authtype"
 _STATE: Final = "state"
 _CAPABILITIES: Final = f"version 0\ncapability {_BEARERS}\ncapability {_STATE}\n".encode()
-_OURS: Final = "factorywager:answered"
+_ANSWERED_STATE: Final = "factorywager:answered"
 _ATTRIBUTES: Final = ("authtype", "password_expiry_utc", "oauth_refresh_token")
 # What stands beside a token in the user's place, as GitHub and Gitea take it.
 _FILLERS: Final = ("", "x-oauth-basic")
-_SHORTEST: Final = 20  # characters of such a token; GitHub's and Gitea's have 40 and more
-_LONGEST: Final = 65_535  # bytes of a line, with its key (git's credential.c reads into LARGE_PACKET_MAX)
+_MIN_TOKEN_LENGTH: Final = 20  # characters of such a token; GitHub's and Gitea's have 40 and more
+_MAX_LINE_LENGTH: Final = 65_535  # bytes of a line, with its key (git's credential.c reads into LARGE_PACKET_MAX)
 
 
 class _Credential(NamedTuple):
@@ -54,7 +54,7 @@ class _Credential(NamedTuple):
             attributes["password_expiry_utc"] = str(int(secret.expires.timestamp())).encode()
         return cls(password, attributes)
 
-    def says(self, stored: _Credential) -> bool:
+    def is_covered_by(self, stored: _Credential) -> bool:
         """Whether the stored credential has everything that this one has."""
         return self.password == stored.password and all(
             stored.attributes.get(name) == value for name, value in self.attributes.items()
@@ -63,14 +63,14 @@ class _Credential(NamedTuple):
 
 def is_token(user: str | None) -> bool:
     """Whether a token stands in the user's place: lists, errors and the audit log would show it in an entry's name."""
-    if user is None or len(user) < _SHORTEST or "@" in user:
+    if user is None or len(user) < _MIN_TOKEN_LENGTH or "@" in user:
         return False
     from ...formats.names import may_be_secret
 
     return may_be_secret(user)
 
 
-def account(user: str, password: str) -> tuple[str, str]:
+def normalize_account(user: str, password: str) -> tuple[str, str]:
     """The user and the password under which the store has a login.
 
     A token beside a filler becomes the password for any user: servers that take it as the one take it as the other.
@@ -82,20 +82,20 @@ def reads(words: Sequence[str]) -> bool:
     return not words or words[-1] != "capability"
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     act = words[-1] if words else ""
     if act == "capability":
         return ToolReply(_CAPABILITIES)
     if act not in ("get", "store", "erase"):
         return ToolReply()  # gitcredentials(7): a helper ignores operations that it does not know
-    said = _read(data)
+    said = _parse_attributes(data)
     places, user = _places(said), said.get("username")
     if act == "get":
-        return Question("git", "get", places, user, form=said.get("capabilities", ""), hidden=is_token(user))
-    return _storing(places, user, said) if act == "store" else _erasing(places, user, said)
+        return CredentialRequest("git", "get", places, user, form=said.get("capabilities", ""), hidden=is_token(user))
+    return _build_store_request(places, user, said) if act == "store" else _build_erase_request(places, user, said)
 
 
-def _read(data: bytes) -> dict[str, str]:
+def _parse_attributes(data: bytes) -> dict[str, str]:
     """The attributes; of one that comes several times, the last."""
     said: dict[str, str] = {}
     for each in data.decode("utf-8", "surrogateescape").split("\n"):
@@ -105,7 +105,7 @@ def _read(data: bytes) -> dict[str, str]:
         said[key] = value
         if key == "capability[]":
             said["capabilities"] = f"{said.get('capabilities', '')} {value}"
-        if key == "state[]" and value == _OURS:
+        if key == "state[]" and value == _ANSWERED_STATE:
             said["answered"] = value
     return said
 
@@ -119,11 +119,13 @@ def _places(said: Mapping[str, str]) -> tuple[str, ...]:
         )
     root = f"{said['protocol']}://{said.get('host', '')}"
     url = f"{root}/{said.get('path', '').strip('/')}"
-    return up_to_host(url) if said.get("host") else (url,)
+    return list_url_prefixes(url) if said.get("host") else (url,)
 
 
-def _storing(places: tuple[str, ...], user: str | None, said: Mapping[str, str]) -> Question | ToolReply:
-    user, password = account(user or "", said.get("credential") or said.get("password", ""))
+def _build_store_request(
+    places: tuple[str, ...], user: str | None, said: Mapping[str, str]
+) -> CredentialRequest | ToolReply:
+    user, password = normalize_account(user or "", said.get("credential") or said.get("password", ""))
     if not password or said.get("ephemeral") == "1":
         return ToolReply()
     if "answered" in said:
@@ -131,32 +133,34 @@ def _storing(places: tuple[str, ...], user: str | None, said: Mapping[str, str])
     lines = [password, *(f"{name}={said[name]}" for name in _ATTRIBUTES if said.get(name))]
     value = Secret("\n".join(lines).encode("utf-8", "surrogateescape"))
     new = _Credential.read(value)
-    question = Question("git", "store", places, user, value, lambda stored: new.says(_Credential.read(stored)))
+    question = CredentialRequest(
+        "git", "store", places, user, value, lambda stored: new.is_covered_by(_Credential.read(stored))
+    )
     return question._replace(hidden=is_token(user))
 
 
-def _erasing(places: tuple[str, ...], user: str | None, said: Mapping[str, str]) -> Question:
+def _build_erase_request(places: tuple[str, ...], user: str | None, said: Mapping[str, str]) -> CredentialRequest:
     password = said.get("credential") or said.get("password", "")
     if user:
-        user, password = account(user, password)
+        user, password = normalize_account(user, password)
     if not password:
-        return Question("git", "erase", places[:1], user)
+        return CredentialRequest("git", "erase", places[:1], user)
     refused = Secret(password.encode("utf-8", "surrogateescape"))
     wanted = _Credential.read(refused).password
-    question = Question(
+    question = CredentialRequest(
         "git", "erase", places, user, refused, lambda stored: _Credential.read(stored).password == wanted
     )
     return question._replace(hidden=is_token(user))
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply()
     password, attributes = _Credential.read(found.value)
     known = question.form.split()
     lines: list[tuple[str, bytes]] = []
     if _STATE in known:
-        lines = [("capability[]", _STATE.encode()), ("state[]", _OURS.encode())]
+        lines = [("capability[]", _STATE.encode()), ("state[]", _ANSWERED_STATE.encode())]
     if "authtype" in attributes:
         if _BEARERS not in known:
             raise CorruptError(
@@ -167,12 +171,12 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
         lines += [("capability[]", _BEARERS.encode()), ("authtype", attributes["authtype"]), ("credential", password)]
     else:
         if question.user is None:
-            lines.append(("username", (found.user or _ANYBODY).encode()))
+            lines.append(("username", (found.user or _TOKEN_USER).encode()))
         lines.append(("password", password))
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
-    made = [key.encode() + b"=" + line(value, "git") for key, value in lines]
-    if max(map(len, made)) > _LONGEST:
-        raise CorruptError(f"the value exceeds git's limit of {_LONGEST:,} bytes")
+    made = [key.encode() + b"=" + require_single_line(value, "git") for key, value in lines]
+    if max(map(len, made)) > _MAX_LINE_LENGTH:
+        raise CorruptError(f"the value exceeds git's limit of {_MAX_LINE_LENGTH:,} bytes")
     return ToolReply(b"\n".join(made) + b"\n")
 
 

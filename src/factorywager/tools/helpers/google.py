@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, FactoryWagerError
-from .question import FoundCredential, Question, ToolReply, line
+from .question import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _SAML: Final = "urn:ietf:params:oauth:token-type:saml2"
 _JWT: Final = "urn:ietf:params:oauth:token-type:jwt"
@@ -17,7 +17,7 @@ def reads(words: Sequence[str]) -> bool:
     return False
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     name = words[0] if words else environment.get("GOOGLE_EXTERNAL_ACCOUNT_AUDIENCE", "")
     if not name:
         raise ArgumentValueError(
@@ -25,15 +25,15 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             hint="add the name after `google` in the `command` field of the credentials file",
         )
     kind = environment.get("GOOGLE_EXTERNAL_ACCOUNT_TOKEN_TYPE") or _JWT
-    return Question("google", "get", (name,), required=True, form=kind)
+    return CredentialRequest("google", "get", (name,), required=True, form=kind)
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     secret = found.value if found else None
     token = b""
     if secret is not None:
         with secret.bytes as view:
-            token = line(bytes(view), "google-auth")
+            token = require_single_line(bytes(view), "google-auth")
     field = "saml_response" if question.form == _SAML else "id_token"
     made = {"version": 1, "success": True, "token_type": question.form, field: token.decode()}
     if secret is not None and secret.expires is not None:

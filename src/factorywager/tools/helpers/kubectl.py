@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ...errors import ArgumentValueError, CorruptError, FactoryWagerError
-from .question import FoundCredential, Question, ToolReply
+from .question import CredentialRequest, FoundCredential, ToolReply
 
 _GROUP: Final = "client.authentication.k8s.io/"
 _VERSIONS: Final = (f"{_GROUP}v1beta1", f"{_GROUP}v1")  # kubectl before 1.19 names none, and wants the first
@@ -20,7 +20,7 @@ def reads(words: Sequence[str]) -> bool:
     return False
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     try:
         info: Any = json.loads(environment.get("KUBERNETES_EXEC_INFO", "{}"))
         version = info.get("apiVersion", _VERSIONS[0])
@@ -37,10 +37,10 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             "no secret name specified",
             hint="in your kubeconfig, add the name after `kubectl` in `args`, or set `provideClusterInfo: true`",
         )
-    return Question("kubectl", "get", (name,), required=True, form=version)
+    return CredentialRequest("kubectl", "get", (name,), required=True, form=version)
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     secret = found.value if found else None
     text = secret.reveal().strip() if secret else ""
     status = _certificate(text) if text.startswith("-----BEGIN ") else {"token": text}

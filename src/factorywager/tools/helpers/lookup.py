@@ -17,10 +17,10 @@ from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...model.operation import Verb
 from ...model.ref import HELPERS
-from ...model.settings import is_sandboxed, knows_broker
+from ...model.settings import has_broker_address, is_sandboxed
 from ...operations import Operations
-from ..registry import ANSWERED
-from .question import FoundCredential, Question, entry_name, place_and_user
+from ..registry import HELPER_TOOLS
+from .question import CredentialRequest, FoundCredential, entry_name, parse_entry_name
 
 if TYPE_CHECKING:
     from ...model import Info
@@ -38,7 +38,7 @@ class _Entry(NamedTuple):
     user: str
 
 
-def respond(operations: Operations, service: str, tool: Tool, question: Question) -> Flow[ToolReply]:
+def respond(operations: Operations, service: str, tool: Tool, question: CredentialRequest) -> Flow[ToolReply]:
     """The reply to a tool's question.
 
     Raises:
@@ -50,10 +50,10 @@ def respond(operations: Operations, service: str, tool: Tool, question: Question
         placeholder = find_placeholder(question.places, entry_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     found = yield from look_up(operations, service, question)
-    if found is not None and knows_broker():
-        from ..placeholders import hidden
+    if found is not None and has_broker_address():
+        from ..placeholders import swap_for_placeholder
 
-        found = yield from hidden(question, found, Deadline(operations.timeout))
+        found = yield from swap_for_placeholder(question, found, Deadline(operations.timeout))
     try:
         return tool.answer(question, found)
     except StoreError as error:
@@ -64,17 +64,17 @@ def respond(operations: Operations, service: str, tool: Tool, question: Question
         raise
 
 
-def password_of(operations: Operations, name: str) -> Flow[Secret | None]:
+def read_password(operations: Operations, name: str) -> Flow[Secret | None]:
     """The password of a tool's entry, by a name such as ``git:https://github.com``, without user and attributes.
 
     ``None`` if there is no such entry, or no such tool.
     """
     tool = name.partition(":")[0]
-    read = place_and_user(tool, name) if tool in ANSWERED else None
+    read = parse_entry_name(tool, name) if tool in HELPER_TOOLS else None
     if read is None:
         return None
     place, user = read
-    found = yield from look_up(operations, HELPERS, Question(tool, "get", (place,), user or None))
+    found = yield from look_up(operations, HELPERS, CredentialRequest(tool, "get", (place,), user or None))
     if found is None or found.value is None:
         return None
     try:
@@ -84,7 +84,7 @@ def password_of(operations: Operations, name: str) -> Flow[Secret | None]:
         found.value.wipe()
 
 
-def look_up(operations: Operations, service: str, question: Question) -> Flow[FoundCredential | None]:
+def look_up(operations: Operations, service: str, question: CredentialRequest) -> Flow[FoundCredential | None]:
     """Do what a question wants; ``None`` only if the store was asked, and there is no such entry.
 
     Raises:
@@ -93,7 +93,7 @@ def look_up(operations: Operations, service: str, question: Question) -> Flow[Fo
     if question.act == "list":
         entries = _rank_entries(question.tool, (yield from operations.list(service)))
         return FoundCredential(users={entry.place: entry.user for entry in entries})
-    entries = yield from _matching(operations, service, question)
+    entries = yield from _find_candidates(operations, service, question)
     if question.act == "get":
         return (yield from _get(operations, service, question, entries))
     if question.act == "store":
@@ -101,12 +101,12 @@ def look_up(operations: Operations, service: str, question: Question) -> Flow[Fo
     return (yield from _erase(operations, service, question, entries))
 
 
-def has_credentials(operations: Operations, service: str, question: Question) -> Flow[bool]:
+def has_credentials(operations: Operations, service: str, question: CredentialRequest) -> Flow[bool]:
     """Return whether a store lists an entry that may answer a question."""
-    return bool((yield from _matching(operations, service, question._replace(hidden=question.user is not None))))
+    return bool((yield from _find_candidates(operations, service, question._replace(hidden=question.user is not None))))
 
 
-def _is_same(question: Question, entry: _Entry, stored: Secret) -> bool:
+def _is_same(question: CredentialRequest, entry: _Entry, stored: Secret) -> bool:
     """Whether the store has this already.  A credential for any user is valid for all."""
     try:
         if question.sole and question.user is not None and entry.user != question.user:
@@ -116,13 +116,13 @@ def _is_same(question: Question, entry: _Entry, stored: Secret) -> bool:
         stored.wipe()
 
 
-def _matching(operations: Operations, service: str, question: Question) -> Flow[list[_Entry]]:
+def _find_candidates(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[_Entry]]:
     """The entries that may answer, the best first: the most exact place, there the user's own, then one for any user.
 
     Where the user is not known, entries must be listed: those for any user first, then the one that was written last.
     """
     if question.cut:
-        return (yield from _beginning(operations, service, question))
+        return (yield from _find_by_prefix(operations, service, question))
     if question.user is not None and not question.sole and not question.hidden:
         users = dict.fromkeys((question.user, ""))
         return [
@@ -134,7 +134,7 @@ def _matching(operations: Operations, service: str, question: Question) -> Flow[
     return [entry for place in question.places for entry in entries if entry.place == place]
 
 
-def _beginning(operations: Operations, service: str, question: Question) -> Flow[list[_Entry]]:
+def _find_by_prefix(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[_Entry]]:
     """The only entry whose place begins as the question does.
 
     Raises:
@@ -158,7 +158,7 @@ def _find_entries(
     """Return a tool's entries for the accepted places, ranked."""
 
     def accepts(name: str) -> bool:
-        read = place_and_user(tool, name)
+        read = parse_entry_name(tool, name)
         return read is not None and accepts_place(read[0])
 
     def list_matching(store: Store, terms: Terms) -> Flow[list[Info]]:
@@ -177,36 +177,36 @@ def _rank_entries(tool: str, infos: list[Info]) -> list[_Entry]:
     infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
     entries = []
     for info in infos:
-        read = place_and_user(tool, info.name)
+        read = parse_entry_name(tool, info.name)
         if read is not None:
             entries.append(_Entry(info.name, *read))
     entries.sort(key=lambda entry: entry.user != "")
     return entries
 
 
-def _first(operations: Operations, service: str, entries: Sequence[_Entry]) -> Flow[tuple[_Entry, Secret] | None]:
+def _read_first(operations: Operations, service: str, entries: Sequence[_Entry]) -> Flow[tuple[_Entry, Secret] | None]:
     """The first of these entries that is there, and its value; names that may not exist are read in one step."""
     if len(entries) == 1:
         value = yield from operations.get(Ref(service, entries[0].name))
-        return None if value is None else (entries[0], (yield from _meant(operations, value)))
+        return None if value is None else (entries[0], (yield from _resolve_reference(operations, value)))
     if not entries:
         return None
     found = yield from operations.locked().get_readable(service, [entry.name for entry in entries])
     try:
         for entry in entries:
             if entry.name in found.unreadable and found.unreadable[entry.name].is_protected:
-                return (yield from _first(operations, service, [entry]))  # prompts only for the one that is used
+                return (yield from _read_first(operations, service, [entry]))  # prompts only for the one that is used
             if entry.name in found:
                 value = found[entry.name]  # raises the error of one that cannot be read
                 del found[entry.name]
-                return entry, (yield from _meant(operations, value))
+                return entry, (yield from _resolve_reference(operations, value))
         return None
     finally:
         for value in found.values():
             value.wipe()
 
 
-def _meant(operations: Operations, value: Secret) -> Flow[Secret]:
+def _resolve_reference(operations: Operations, value: Secret) -> Flow[Secret]:
     """The value that an entry stands for, which may be another one's, as for `get`."""
     with value.bytes as view:
         if view[: len(_SCHEME)] != _SCHEME:
@@ -217,9 +217,9 @@ def _meant(operations: Operations, value: Secret) -> Flow[Secret]:
 
 
 def _get(
-    operations: Operations, service: str, question: Question, entries: Sequence[_Entry]
+    operations: Operations, service: str, question: CredentialRequest, entries: Sequence[_Entry]
 ) -> Flow[FoundCredential | None]:
-    found = yield from _first(operations, service, entries)
+    found = yield from _read_first(operations, service, entries)
     if found is not None:
         entry, value = found
         return FoundCredential(entry.user, value)
@@ -230,13 +230,13 @@ def _get(
 
 
 def _store(
-    operations: Operations, service: str, question: Question, entries: Sequence[_Entry]
+    operations: Operations, service: str, question: CredentialRequest, entries: Sequence[_Entry]
 ) -> Flow[FoundCredential]:
     """Write only what the store does not have already: git asks for it after every success."""
     if question.value is None:
         raise ArgumentValueError("there is no value to store")
     try:
-        found = yield from _first(operations.locked(), service, entries)
+        found = yield from _read_first(operations.locked(), service, entries)
     except LockedError as error:
         if not error.is_protected:
             raise
@@ -256,7 +256,7 @@ def _store(
 
 
 def _erase(
-    operations: Operations, service: str, question: Question, entries: Sequence[_Entry]
+    operations: Operations, service: str, question: CredentialRequest, entries: Sequence[_Entry]
 ) -> Flow[FoundCredential | None]:
     """Erase the value that the tool names and no other: a program that has been open for long may name an old one."""
     if question.value is None:
@@ -275,13 +275,13 @@ def _erase(
 def _read_erasable(
     operations: Operations, service: str, entries: Sequence[_Entry]
 ) -> Flow[tuple[_Entry, Secret] | None]:
-    """`_first` without a prompt.
+    """`_read_first` without a prompt.
 
     Raises:
         ConflictError: the entry is protected, or refers to one that is.
     """
     try:
-        return (yield from _first(operations.locked(), service, entries))
+        return (yield from _read_first(operations.locked(), service, entries))
     except LockedError as error:
         if not error.is_protected:
             raise

@@ -10,12 +10,12 @@ from ...errors import CorruptError
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
 
-Act: TypeAlias = Literal["get", "store", "erase", "list"]
+RequestAction: TypeAlias = Literal["get", "store", "erase", "list"]
 
 _PLAIN: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+")
 
 
-class Question(NamedTuple):
+class CredentialRequest(NamedTuple):
     """One request of a tool.
 
     Attributes:
@@ -34,7 +34,7 @@ class Question(NamedTuple):
     """
 
     tool: str
-    act: Act
+    act: RequestAction
     places: tuple[str, ...] = ()
     user: str | None = ""
     value: Secret | None = None
@@ -85,7 +85,7 @@ def entry_name(tool: str, place: str, user: str = "") -> str:
     return f"{tool}:{scheme}{mark}{user}{'@' if user else ''}{rest}"
 
 
-def place_and_user(tool: str, name: str) -> tuple[str, str] | None:
+def parse_entry_name(tool: str, name: str) -> tuple[str, str] | None:
     """The place and the user of an entry's name, or ``None`` if it is not one of this tool's."""
     if not name.startswith(f"{tool}:"):
         return None
@@ -101,7 +101,7 @@ def place_and_user(tool: str, name: str) -> tuple[str, str] | None:
     return f"{scheme}{mark}{host}{slash}{path}", user
 
 
-def up_to_host(url: str) -> tuple[str, ...]:
+def list_url_prefixes(url: str) -> tuple[str, ...]:
     """A URL without its trailing slashes, then each above it, then its host alone: the most exact place first."""
     scheme, mark, path = url.partition("://")
     places = []
@@ -111,7 +111,7 @@ def up_to_host(url: str) -> tuple[str, ...]:
     return tuple(places)
 
 
-def line(value: bytes, reader: str) -> bytes:
+def require_single_line(value: bytes, reader: str) -> bytes:
     """A value for a protocol of lines.
 
     Args:

@@ -14,12 +14,12 @@ from urllib.parse import quote, unquote
 
 from ...errors import PlatformError
 from ...flow import Deadline, Flow
-from ...transports.processes import Command, Run, find
+from ...transports.processes import Command, RunProcess, find_program
 
 PROGRAM: Final = "factorywager-askpass"
 ADD_KEY: Final = "--add-key"
 
-_PATIENCE: Final = 60.0  # seconds; the store may ask the user to unlock it
+_TIMEOUT: Final = 60.0  # seconds; the store may ask the user to unlock it
 _NOT_IN_AGENT: Final = 1  # exit status of `ssh-add -T`; without an agent it is 2
 
 
@@ -36,13 +36,15 @@ def add_key(encoded: str, environment: Mapping[str, str]) -> Flow[None]:
         DeadlineError: it does not finish.
     """
     key = unquote(encoded.replace("+", "%"), errors="surrogatepass")
-    ssh_add, deadline = find("ssh-add", environment), Deadline(_PATIENCE)
-    tested = yield Run(Command([ssh_add, "-qT", "--", f"{key}.pub"], environment), deadline)
+    ssh_add, deadline = find_program("ssh-add", environment), Deadline(_TIMEOUT)
+    tested = yield RunProcess(Command([ssh_add, "-qT", "--", f"{key}.pub"], environment), deadline)
     if tested.status != _NOT_IN_AGENT:
         return
-    askpass = find(PROGRAM, {"PATH": os.pathsep.join([os.path.dirname(sys.argv[0]), environment.get("PATH", "")])})
+    askpass = find_program(
+        PROGRAM, {"PATH": os.pathsep.join([os.path.dirname(sys.argv[0]), environment.get("PATH", "")])}
+    )
     asking = {**environment, "SSH_ASKPASS": askpass, "SSH_ASKPASS_REQUIRE": "force"}
-    added = yield Run(Command([ssh_add, "-q", "--", key], asking), deadline)
+    added = yield RunProcess(Command([ssh_add, "-q", "--", key], asking), deadline)
     if added.status != 0:
         raise PlatformError(
             f"ssh-add could not add {key}: {added.complaint.removeprefix('error: ') or f'exit status {added.status}'}",

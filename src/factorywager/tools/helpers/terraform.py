@@ -8,19 +8,19 @@ from typing import Any
 
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
-from .question import FoundCredential, Question, ToolReply, line
+from .question import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 
 def reads(words: Sequence[str]) -> bool:
     return len(words) > 1 and words[-2] == "store"
 
 
-def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     act, host = words[-2:] if len(words) > 1 else ("", "")
     if act == "get":
-        return Question("terraform", "get", (host,))
+        return CredentialRequest("terraform", "get", (host,))
     if act == "forget":
-        return Question("terraform", "erase", (host,))
+        return CredentialRequest("terraform", "erase", (host,))
     if act != "store":
         raise ArgumentValueError("invalid Terraform request: expected get, store or forget, followed by a host")
     try:
@@ -30,16 +30,16 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         token = None
     if not isinstance(token, str) or not token or len(said) > 1:
         raise ArgumentValueError("invalid Terraform request: expected a JSON object with only a token")
-    return Question("terraform", "store", (host,), value=Secret(token))
+    return CredentialRequest("terraform", "store", (host,), value=Secret(token))
 
 
-def answer(question: Question, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if question.act != "get":
         return ToolReply()
     if found is None or found.value is None:
         return ToolReply(b"{}\n")
     with found.value.bytes as view:
-        token = line(bytes(view), "an HTTP header").decode()
+        token = require_single_line(bytes(view), "an HTTP header").decode()
     return ToolReply(json.dumps({"token": token}).encode() + b"\n")
 
 

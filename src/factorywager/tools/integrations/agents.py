@@ -13,17 +13,17 @@ from typing import Any, Final, NamedTuple
 from ...errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow
 from ...formats.json_editing import delete_value, load_json, set_value
-from ...formats.json_text import without_comments
-from ...transports.processes import Command, Finished, Run
+from ...formats.json_text import blank_comments
+from ...transports.processes import Command, ProcessResult, RunProcess
 from . import codex
-from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken
-from .files import startable
+from .change import Exists, LoginCall, ToolChange, ToolLogin, parse_json_object, setting_conflict_error
+from .files import require_in_path
 from .logins import StoredLogins
 
 _NAME: Final = "factorywager"
 _SERVER: Final = {"command": "factorywager", "args": ["mcp"]}
 _TIMEOUT: Final = {"timeout": codex.TOOL_TIMEOUT * 1000}
-_PATIENCE: Final = 60.0  # seconds for the server's first start, which may have to compile its modules
+_START_TIMEOUT: Final = 60.0  # seconds for the server's first start, which may have to compile its modules
 
 
 class _Layout(NamedTuple):
@@ -56,7 +56,7 @@ _LAYOUTS: Final = {
 }
 
 
-class Agent:
+class AgentIntegration:
     """The integration for one coding agent; see `interfaces.Integrable`."""
 
     # Agents start a server without a shell, which on Windows finds no batch file, such as a shim of pyenv-win.
@@ -134,7 +134,7 @@ class Agent:
         if self._name == "codex":
             return codex.remove_entry(text, path)
         text = delete_value(text, (key, _NAME) if len(servers) > 1 else (key,))
-        is_bare = load_json(text) == load_json(self._layout.empty) and without_comments(text) == text
+        is_bare = load_json(text) == load_json(self._layout.empty) and blank_comments(text) == text
         return "{}\n" if is_bare else text
 
     def _read_servers(self, text: str | None, path: str) -> Mapping[str, Any]:
@@ -142,12 +142,12 @@ class Agent:
         if self._name == "codex":
             document = codex.load_toml(text, path)
         else:  # Claude Code does not accept comments
-            document = json_object(text if self._name == "claude" else without_comments(text), path)
-            if text.strip() and not without_comments(text).strip():
+            document = parse_json_object(text if self._name == "claude" else blank_comments(text), path)
+            if text.strip() and not blank_comments(text).strip():
                 raise CorruptError(f"{path} has only comments", hint="add {} to the file, then try again")
         servers = document.get(self._layout.key, {})
         if not isinstance(servers, dict):
-            raise taken(path, f"`{self._layout.key}` has an unexpected format")
+            raise setting_conflict_error(path, f"`{self._layout.key}` has an unexpected format")
         return servers
 
 
@@ -161,8 +161,10 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
         PlatformError: it is not in ``PATH``, or fails for another reason.
         DeadlineError: it does not end.
     """
-    program = startable(Agent.PROGRAM, environment)
-    finished: Finished = yield Run(Command([program, "mcp"], {**environment, "NO_COLOR": "1"}), Deadline(_PATIENCE))
+    program = require_in_path(AgentIntegration.PROGRAM, environment)
+    finished: ProcessResult = yield RunProcess(
+        Command([program, "mcp"], {**environment, "NO_COLOR": "1"}), Deadline(_START_TIMEOUT)
+    )
     if finished.status == 0:
         return
     hint = re.search(r"^hint: (run: [^\r\n]+|install [^\r\n]+)", finished.errors, re.MULTILINE)
@@ -183,6 +185,6 @@ def _check_entry(server: object, path: str) -> None:
     if isinstance(command, list) and command:  # OpenCode's
         command, *arguments = command
     if entry.get("enabled") is False:
-        raise taken(path, f"the server {_NAME} is disabled (`enabled` is false)")
+        raise setting_conflict_error(path, f"the server {_NAME} is disabled (`enabled` is false)")
     if command not in ("factorywager", "fw") or not isinstance(arguments, list) or "mcp" not in arguments:
-        raise taken(path, f"a different server named {_NAME} is already configured")
+        raise setting_conflict_error(path, f"a different server named {_NAME} is already configured")

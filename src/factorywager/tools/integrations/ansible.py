@@ -8,7 +8,19 @@ from typing import Final
 
 from ...flow import Flow
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, head, in_home, prints, taken
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    expand_home,
+    expect_output,
+    find_section,
+    insert_below,
+    setting_conflict_error,
+)
 from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager-client"
@@ -21,7 +33,7 @@ _LIST: Final = re.compile(r"^[ \t]*vault_identity_list[ \t]*=([^;\r\n]*)(?=\r?$)
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The user's file; the variable may also name its folder."""
-    path = in_home(environment.get("ANSIBLE_CONFIG") or "~/.ansible.cfg", home)
+    path = expand_home(environment.get("ANSIBLE_CONFIG") or "~/.ansible.cfg", home)
     inside = f"{path.rstrip('/')}/ansible.cfg"
     return (inside if exists(inside) else path,)
 
@@ -33,16 +45,16 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if there := _LIST.search(text):
         said = [each.strip() for each in there[1].split(",") if each.strip()]
         if any(each.startswith(f"{label}@") and each != one for each in said for label, one in wanted.items()):
-            raise taken(paths[0], "another source of Ansible Vault passwords is already configured")
+            raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
         more = [one for one in wanted.values() if one not in said]
         if more:
             text = f"{text[: there.start(1)]} {', '.join([*said, *more])}{text[there.end(1) :]}"
         return ToolChange((text,), entry=entry)
     if _OTHER.search(text):
-        raise taken(paths[0], "another source of Ansible Vault passwords is already configured")
+        raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
     line = f"vault_identity_list = {', '.join(wanted.values())}"
-    at = head(text, "defaults")
-    after = appended(text, f"[defaults]\n{line}\n") if at is None else below(text, at, line)
+    at = find_section(text, "defaults")
+    after = append_block(text, f"[defaults]\n{line}\n") if at is None else insert_below(text, at, line)
     return ToolChange((after,), entry=entry)
 
 
@@ -60,4 +72,4 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     label = login.entry.removeprefix("ansible:")
     said = _LIST.search(texts[0] or "")
     clients = dict(each.strip().split("@", 1) for each in said[1].split(",") if "@" in each) if said else {}
-    return (LoginCall((clients[label], "--vault-id", label), prints(login.value)),)
+    return (LoginCall((clients[label], "--vault-id", label), expect_output(login.value)),)

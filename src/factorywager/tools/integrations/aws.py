@@ -11,7 +11,17 @@ from ...errors import ArgumentValueError
 from ...flow import Flow
 from ..helpers import aws as helper
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, in_home, taken
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    expand_home,
+    insert_below,
+    setting_conflict_error,
+)
 from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
@@ -19,13 +29,13 @@ SETTING: Final = re.compile(r"^[ \t]*credential_process\s*[=:].*factorywager", r
 
 _TOKEN, _OLD_TOKEN = "aws_session_token", "aws_security_token"
 _KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", _TOKEN, _OLD_TOKEN)
-_OTHERS: Final = (
+_OTHER_SOURCES: Final = (
     *("credential_process", "credential_source", "role_arn", "sso_session", "sso_start_url"),
     "web_identity_token_file",
     "login_session",  # of `aws login`, which botocore asks first
 )
 _PROFILE: Final = re.compile(r"[\w.@+:/ -]+")
-_ASKS: Final = " helper aws "
+_HELPER_ARGUMENTS: Final = " helper aws "
 _OWN: Final = re.compile(r'credential_process\s*[=:].*factorywager[.\w]*"? helper aws ("[^"]+"|\S+)')
 _FIELDS: Final = ("AccessKeyId", "SecretAccessKey", "SessionToken")  # in the order of `_KEYS`
 _WORD: Final = re.compile(r'"([^"]*)"|(\S+)')
@@ -40,8 +50,8 @@ _UNKNOWN: Final = (2, 252)  # "Invalid choice", in the versions 1 and 2 of the c
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     return (
-        in_home(environment.get("AWS_CONFIG_FILE") or "~/.aws/config", home),
-        in_home(environment.get("AWS_SHARED_CREDENTIALS_FILE") or "~/.aws/credentials", home),
+        expand_home(environment.get("AWS_CONFIG_FILE") or "~/.aws/config", home),
+        expand_home(environment.get("AWS_SHARED_CREDENTIALS_FILE") or "~/.aws/credentials", home),
     )
 
 
@@ -53,13 +63,15 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         if not _PROFILE.fullmatch(profile):
             raise ArgumentValueError("invalid AWS profile name")
         section = "default" if profile == "default" else f"profile {profile}"
-        process = f"credential_process = {_quoted(program)}{_ASKS}{_quoted(profile)}"
+        process = f"credential_process = {_quote_word(program)}{_HELPER_ARGUMENTS}{_quote_word(profile)}"
         own = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
         # botocore merges the two files, and takes [profile default] for [default]
         merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
         for path, lines in zip(paths, merged, strict=True):
-            if any(_key(line) in _OTHERS and line not in own for line in lines):
-                raise taken(path, f"profile {profile} already gets its credentials from another source")
+            if any(_key(line) in _OTHER_SOURCES and line not in own for line in lines):
+                raise setting_conflict_error(
+                    path, f"profile {profile} already gets its credentials from another source"
+                )
         credentials, found = _without_keys(credentials, profile)
         if not found:
             config, found = _without_keys(config, section)
@@ -68,7 +80,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             values[name] = _join_keys(found)
         if not own:
             entry = entry if found else name
-            config = _with(config, section, process)
+            config = _add_lines(config, section, process)
     return ToolChange((config, credentials), values, entry)
 
 
@@ -79,24 +91,24 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             continue
         profile, name = section.removeprefix("profile "), entry_name("aws", own[1].strip('"'))
         others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
-        if any(_key(each) in (*_KEYS, *_OTHERS) for each in others):
+        if any(_key(each) in (*_KEYS, *_OTHER_SOURCES) for each in others):
             continue
         if (value := (yield from logins.read(name, multiline=True))) is None:
             continue
-        stored = helper.keys_of(value)
+        stored = helper.parse_keys(value)
         keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
         if not keys:
             logins.omit(name, "its value does not contain AWS credentials")
         elif logins.was_elsewhere(name, paths[1]):
-            config = _with(config, section, *keys)
+            config = _add_lines(config, section, *keys)
         else:
-            credentials = _with(credentials, profile, *keys)
+            credentials = _add_lines(credentials, profile, *keys)
     return config and drop_lines(config, lambda line: _OWN.fullmatch(line.strip())), credentials
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     profile = login.entry.removeprefix("aws:")
-    keys = helper.keys_of(login.value)
+    keys = helper.parse_keys(login.value)
     section = "default" if profile == "default" else f"profile {profile}"
     processes = (line.partition("=")[2] for line in _lines(texts[0], section) if _key(line) == "credential_process")
 
@@ -119,11 +131,11 @@ def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
     for profile in dict.fromkeys(section.removeprefix("profile ") for section in sections):
         own = _lines(config, "default" if profile == "default" else f"profile {profile}")
         keys = {_key(line) for line in [*_lines(credentials, profile), *own]}
-        if any(_ASKS in line for line in own):
+        if any(_HELPER_ARGUMENTS in line for line in own):
             asking.append(profile)
         if any(_is_own(line, profile) for line in own):
             keys.remove("credential_process")
-        if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHERS) and _PROFILE.fullmatch(profile):
+        if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHER_SOURCES) and _PROFILE.fullmatch(profile):
             plain.append(profile)
     return plain or asking or ("default",)
 
@@ -141,7 +153,7 @@ def _join_keys(lines: Sequence[str]) -> str:
     return "".join(f"{line}\n" for line in keys.values())
 
 
-def _quoted(word: str) -> str:
+def _quote_word(word: str) -> str:
     """A word as botocore splits the command: like a shell, without variables."""
     return f'"{word}"' if " " in word else word
 
@@ -172,11 +184,11 @@ def _without_keys(text: str | None, section: str) -> tuple[str | None, list[str]
     return ("".join(kept) if found else text), found
 
 
-def _with(text: str | None, section: str, *lines: str) -> str:
+def _add_lines(text: str | None, section: str, *lines: str) -> str:
     """The text with more lines below the section's head.  A line that is indented further would continue ours."""
     indent = next((line[: -len(line.lstrip())] for line in _lines(text, section)[1:] if line.strip()), "")
     added = "\n".join(indent + line for line in lines)
     for number, (at, _) in enumerate(_walk(text)):
         if at == section:
-            return below(text or "", number, added)
-    return appended(text, f"[{section}]\n{added}\n")
+            return insert_below(text or "", number, added)
+    return append_block(text, f"[{section}]\n{added}\n")

@@ -10,7 +10,7 @@ from typing import Final
 from ...errors import ArgumentValueError
 from ...flow import Flow
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block
 from .logins import StoredLogins
 from .windows import use_slashes
 
@@ -37,7 +37,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             raise ArgumentValueError("expected a host, such as example.com or *.example.com")
         replaced += [path for scope, path in others if scope == host]  # the last one for a host is used
         option = f"--credential_helper={host}{'=' if host else ''}{use_slashes(program)}"
-        text = appended(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
+        text = append_block(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
     host = places[0].removeprefix("https://").rstrip("/") if places else ""
     entry = entry_name("bazel", f"https://{host}") if host and "*" not in host else None
     advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`"

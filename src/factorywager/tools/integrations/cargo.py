@@ -15,7 +15,17 @@ from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from ...formats.toml_editing import write_string
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, head, taken
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    find_section,
+    insert_below,
+    setting_conflict_error,
+)
 from .logins import StoredLogins
 
 PROGRAM: Final = "cargo-credential-factorywager"
@@ -52,22 +62,22 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
         if any(PROGRAM in str(each) for each in providers):
             return ToolChange((texts[0], kept), values, warnings=warnings)
-        raise taken(paths[0], f"{_KEY} is already set")
+        raise setting_conflict_error(paths[0], f"{_KEY} is already set")
     # by its path, as an editor that the desktop has started has a PATH without it
     provider = program if _PATH.fullmatch(program) else PROGRAM
     line = f'{_KEY} = ["cargo:token", "{provider}"]'
-    after = appended(text, f"[registry]\n{line}\n")
+    after = append_block(text, f"[registry]\n{line}\n")
     if providers is not None:
         after = _DEFAULT.sub(lambda _: line, text)
     elif "registry" in before:
         lines = text.splitlines()
         start = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
         if start is None:
-            raise taken(paths[0], "`registry` is not defined as a [registry] table")
-        after = below(text, start, line)
+            raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
+        after = insert_below(text, start, line)
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
-        raise taken(paths[0], "`registry` is not defined as a [registry] table")
+        raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
     return ToolChange((after, kept), values, warnings=warnings)
 
 
@@ -82,8 +92,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         if name and "token" not in (there or {}) and (token := (yield from logins.read(name))) is not None:
             line = f"token = {write_string(token)}"
             headers = _spell_table(table)
-            at = next((at for each in headers if (at := head(kept or "", each)) is not None), None)
-            kept = appended(kept, f"[{headers[0]}]\n{line}\n") if at is None else below(kept or "", at, line)
+            at = next((at for each in headers if (at := find_section(kept or "", each)) is not None), None)
+            kept = append_block(kept, f"[{headers[0]}]\n{line}\n") if at is None else insert_below(kept or "", at, line)
     _read(kept or "", paths[1])
     text = _OWN.sub(lambda found: "" if found[1] is None or found[2] is None else ",", text or "")
     return drop_lines(text, lambda line: text != texts[0] and _DEFAULT.fullmatch(line.strip())), kept

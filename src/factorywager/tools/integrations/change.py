@@ -19,8 +19,8 @@ from ...model.named_tuple import NamedTuple
 Exists: TypeAlias = Callable[[str], bool]
 
 # How a program begins that several tools may share: it goes with the last of them.
-SHARED: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"
-ALONE: Final = "#!/bin/sh\n"
+SHARED_SCRIPT_HEADER: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"
+SCRIPT_HEADER: Final = "#!/bin/sh\n"
 
 
 class ToolChange(NamedTuple):
@@ -42,17 +42,17 @@ class ToolChange(NamedTuple):
     warnings: Sequence[str] = ()
 
 
-def in_home(path: str, home: str) -> str:
+def expand_home(path: str, home: str) -> str:
     """A path from a variable whose tool reads ``~`` in it."""
     return home + path[1:] if path == "~" or path.startswith("~/") else path
 
 
-def directories(paths: str, environment: Mapping[str, str]) -> list[str]:
+def split_path_list(paths: str, environment: Mapping[str, str]) -> list[str]:
     """The paths of a variable that has several: on Windows, which alone has ``APPDATA``, semicolons part them."""
     return [path for path in paths.split(";" if environment.get("APPDATA") else ":") if path]
 
 
-def starter(path: str, text: str | None, program: str, beginning: str = ALONE) -> str:
+def build_launcher(path: str, text: str | None, program: str, beginning: str = SCRIPT_HEADER) -> str:
     """The file at the path by which a tool starts our program: a script, and on Windows a copy of the program.
 
     The script also finds a program that was installed anew elsewhere, as with another version of Python.
@@ -64,11 +64,11 @@ def starter(path: str, text: str | None, program: str, beginning: str = ALONE) -
         name = program.rpartition("/")[2]
         return f'{beginning}program={quote(program)}\n[ -x "$program" ] || program={name}\nexec "$program" "$@"\n'
     if text is None:
-        from ...transports.files.exchange import read_if_there
+        from ...transports.files.exchange import read_if_exists
         from ...transports.files.reading import FileKind
 
         # an installer's launcher has the path of its Python, so it works under any name and in any directory
-        launcher = read_if_there(os.path.realpath(program), FileKind("an executable", 16 << 20))
+        launcher = read_if_exists(os.path.realpath(program), FileKind("an executable", 16 << 20))
         if not is_executable(launcher):
             raise NotFoundError(f"executable not found: {path}", hint=f"copy {program} to that path, then try again")
         return (launcher or b"").decode("utf-8", "surrogateescape")
@@ -80,7 +80,7 @@ def is_executable(content: bytes | None) -> bool:
     return content is not None and content.startswith(b"MZ") and b"\0" in content
 
 
-def appended(text: str | None, block: str) -> str:
+def append_block(text: str | None, block: str) -> str:
     """A text with more lines at its end; the same one if it has them already."""
     text = text or ""
     if block in text:
@@ -88,7 +88,7 @@ def appended(text: str | None, block: str) -> str:
     return f"{text}{'' if not text or text.endswith(chr(10)) else chr(10)}{block}"
 
 
-def below(text: str, number: int, line: str) -> str:
+def insert_below(text: str, number: int, line: str) -> str:
     """A text with one more line below the one of this number."""
     lines = text.splitlines(keepends=True)
     head = lines[number] if lines[number].endswith("\n") else f"{lines[number]}\n"
@@ -107,13 +107,13 @@ def drop_lines(text: str, unwanted: Callable[[str], object]) -> str:
     return "".join(kept)
 
 
-def head(text: str, section: str) -> int | None:
+def find_section(text: str, section: str) -> int | None:
     """The number of a section's first line in an INI file; a comment may stand behind it."""
     form = re.compile(rf"\s*\[{re.escape(section)}\]")
     return next((at for at, line in enumerate(text.splitlines()) if form.match(line)), None)
 
 
-def json_object(text: str | None, path: str) -> dict[str, Any]:
+def parse_json_object(text: str | None, path: str) -> dict[str, Any]:
     """The JSON object in a file; an empty one if there is no file.
 
     Raises:
@@ -130,7 +130,7 @@ def json_object(text: str | None, path: str) -> dict[str, Any]:
     return document
 
 
-def written_json(document: Mapping[str, Any], like: str | None) -> str:
+def format_json_like(document: Mapping[str, Any], like: str | None) -> str:
     """JSON as docker and terraform write it, with the indentation of the former text."""
     import json
 
@@ -139,7 +139,7 @@ def written_json(document: Mapping[str, Any], like: str | None) -> str:
     return json.dumps(document, indent=indent, ensure_ascii=False) + ("\n" if like and like.endswith("\n") else "")
 
 
-def taken(path: str, what: str) -> ConflictError:
+def setting_conflict_error(path: str, what: str) -> ConflictError:
     """The error for a file that has a different arrangement in the place of ours."""
     return ConflictError(f"cannot update {path}: {what}", hint="change or remove that setting, then try again")
 
@@ -182,6 +182,6 @@ class LoginCall(NamedTuple):
     checks: bool = False
 
 
-def prints(value: str) -> Callable[[str], bool]:
+def expect_output(value: str) -> Callable[[str], bool]:
     """For a program that prints a value, and at most the end of a line behind it."""
     return lambda said: said.rstrip("\r\n") == value.rstrip("\r\n")

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from ...errors import CorruptError
 from ...formats.toml_text import TomlWalk
-from ..agent_variables import FORWARDED
-from .change import ToolChange, taken
+from ..agent_variables import FORWARDED_VARIABLES
+from .change import ToolChange, setting_conflict_error
 
 TOOL_TIMEOUT: Final = 3660  # seconds; a minute more than the longest `timeout` that the server's tools accept
 
@@ -46,12 +46,12 @@ def add_entry(text: str, path: str) -> str:
     gap = "" if not text.strip() else "\n" if text.endswith("\n") else "\n\n"
     settings = _format_settings({"command": "factorywager", "args": ["mcp"], **_SETTINGS})
     new = text + _match_newlines(
-        f"{gap}[{'.'.join(_TABLE)}]\n{settings}env_vars = [{_format_names(FORWARDED)}]\n", text
+        f"{gap}[{'.'.join(_TABLE)}]\n{settings}env_vars = [{_format_names(FORWARDED_VARIABLES)}]\n", text
     )
     try:
         load_toml(new, path)
     except CorruptError:
-        raise taken(path, "servers are not defined as [mcp_servers.NAME] tables") from None
+        raise setting_conflict_error(path, "servers are not defined as [mcp_servers.NAME] tables") from None
     return new
 
 
@@ -66,9 +66,9 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     """Add the settings and variables that an existing entry lacks, and keep the values that it has."""
     listed = entry.get("env_vars", [])
     if not isinstance(listed, list):
-        raise taken(path, "`env_vars` is not an array")
+        raise setting_conflict_error(path, "`env_vars` is not an array")
     known = [each.get("name") if isinstance(each, dict) else each for each in listed]
-    names = [name for name in FORWARDED if name not in known]
+    names = [name for name in FORWARDED_VARIABLES if name not in known]
     keys = {*entry, *(["startup_timeout_sec"] if "startup_timeout_ms" in entry else [])}
     lines = _format_settings({key: value for key, value in _SETTINGS.items() if key not in keys})
     if not names and not lines:
@@ -78,7 +78,9 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
         pass
     places = {key: walk.keys[*_TABLE, key] for key in ("command", "env_vars") if key in entry}
     if any(text[text.rfind("\n", 0, at) + 1 : at].strip() for at in places.values()):
-        raise taken(path, f"the server factorywager is outdated, and is not defined as a [{'.'.join(_TABLE)}] table")
+        raise setting_conflict_error(
+            path, f"the server factorywager is outdated, and is not defined as a [{'.'.join(_TABLE)}] table"
+        )
     insertions = {}
     if "env_vars" not in places:
         lines += f"env_vars = [{_format_names(names)}]\n"

@@ -11,8 +11,16 @@ from typing import Any, Final
 from ...errors import ConflictError, CorruptError
 from ...flow import Flow
 from ..helpers import docker as docker_helper
-from ..helpers.question import Question, entry_name, place_and_user
-from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
+from ..helpers.question import CredentialRequest, entry_name, parse_entry_name
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    format_json_like,
+    parse_json_object,
+    setting_conflict_error,
+)
 from .logins import StoredLogins
 
 PROGRAM: Final = "docker-credential-factorywager"
@@ -29,23 +37,23 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    document = json_object(texts[0], paths[0])
+    document = parse_json_object(texts[0], paths[0])
     logins = document.get("auths") or {}
     chosen = [_HUB if place in ("docker.io", "index.docker.io") else place for place in places]
     helpers = dict(document.get("credHelpers") or {})
-    elsewhere = _in_another_store(document, logins, helpers)
+    elsewhere = _find_in_creds_store(document, logins, helpers)
     values: dict[str, str] = {}
     own = [key for key in logins if _host(key) not in elsewhere and helpers.get(_host(key), _OWN) == _OWN]
     for registry in dict.fromkeys(map(_host, chosen or own or logins or (_HUB,))):
         if helpers.get(registry, _OWN) != _OWN:
-            raise taken(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
+            raise setting_conflict_error(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
         if registry in elsewhere:
-            raise _kept(paths[0], document["credsStore"], registry)
+            raise _other_helper_error(paths[0], document["credsStore"], registry)
         helpers[registry] = _OWN
         # as for docker, the host itself counts more than a URL: what is stored last does
         for key, login in sorted(logins.items(), key=lambda each: each[0] == registry):
             if isinstance(login, dict) and _host(key) == registry:
-                values |= _moved(registry, login, paths[0])
+                values |= _extract_login(registry, login, paths[0])
     if helpers == document.get("credHelpers") and not values:
         return ToolChange(texts)
     added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
@@ -57,20 +65,20 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`"
         )
     document["credHelpers"] = helpers
-    return ToolChange((written_json(document, texts[0]),), values, advice=advice)
+    return ToolChange((format_json_like(document, texts[0]),), values, advice=advice)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    document = json_object(texts[0], paths[0])
+    document = parse_json_object(texts[0], paths[0])
     helpers, auths = document.get("credHelpers") or {}, document.get("auths") or {}
-    accounts = {name: place_and_user("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))}
+    accounts = {name: parse_entry_name("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))}
     for registry in [registry for registry, helper in helpers.items() if helper == _OWN]:
         del helpers[registry]
         keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)
         if any(isinstance(auths[key], dict) and any(map(auths[key].get, _LOGIN)) for key in keys):
             continue
         asked = docker_helper.question(["get"], registry.encode(), {})
-        places = asked.places if isinstance(asked, Question) else ()
+        places = asked.places if isinstance(asked, CredentialRequest) else ()
         name = next((name for place in places for name in accounts if accounts[name][0] == place), None)
         if name is None:
             logins.omit(entry_name("docker", registry), "it is not in the store")
@@ -83,12 +91,12 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             document["auths"] = auths
     if not helpers:
         document.pop("credHelpers", None)
-    return (written_json(document, texts[0]),)
+    return (format_json_like(document, texts[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    registry, user = place_and_user("docker", login.entry) or ("", "")
-    helper = json_object(texts[0], paths[0])["credHelpers"][registry]
+    registry, user = parse_entry_name("docker", login.entry) or ("", "")
+    helper = parse_json_object(texts[0], paths[0])["credHelpers"][registry]
 
     def shows(said: str) -> bool:
         answer = json.loads(said)
@@ -102,7 +110,7 @@ def _host(registry: str) -> str:
     return registry if registry == _HUB or "://" not in registry else registry.partition("://")[2].partition("/")[0]
 
 
-def _in_another_store(document: dict[str, Any], logins: dict[str, Any], helpers: dict[str, str]) -> set[str]:
+def _find_in_creds_store(document: dict[str, Any], logins: dict[str, Any], helpers: dict[str, str]) -> set[str]:
     """The registries whose logins docker keeps in ``credsStore``: it leaves an empty object in the file for each."""
     if document.get("credsStore") in (None, "", _OWN):
         return set()
@@ -110,13 +118,13 @@ def _in_another_store(document: dict[str, Any], logins: dict[str, Any], helpers:
     return {*map(_host, logins)} - with_login - helpers.keys()
 
 
-def _kept(path: str, store: str, registry: str) -> ConflictError:
-    error = taken(path, f"the credentials for {registry} are in the credential helper {store}")
+def _other_helper_error(path: str, store: str, registry: str) -> ConflictError:
+    error = setting_conflict_error(path, f"the credentials for {registry} are in the credential helper {store}")
     error.hint = f"run `docker logout {registry}`, repeat this command, then run `docker login {registry}`"
     return error
 
 
-def _moved(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
+def _extract_login(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
     """The login that docker keeps in the file without a helper; with one, it leaves an empty object there."""
     user, password = login.pop("username", ""), login.pop("password", "")
     if auth := login.pop("auth", None):  # it counts more than the two (docker/cli, config/configfile)

@@ -9,23 +9,23 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from ...errors import ConflictError, PlatformError, UnavailableError
 from ...flow import Flow
 from ...model.home import user_home
-from ...transports.files.descriptor import Failures
-from ...transports.files.exchange import FileDraft, read_if_there
+from ...transports.files.descriptor import FileErrors
+from ...transports.files.exchange import FileDraft, read_if_exists
 from ...transports.files.private import make_public_directory, remove
 from ...transports.files.reading import FileKind
-from ...transports.files.writing import rehearse_over
-from ...transports.processes import find
+from ...transports.files.writing import check_can_write
+from ...transports.processes import find_program
 from .. import registry
 from .change import ToolChange, is_executable
-from .difference import shown
+from .difference import format_diff
 
 if TYPE_CHECKING:
-    from ..interfaces import FindsSetting, HasSetting, Integrable, Layered
+    from ..interfaces import FindsSetting, HasSetting, Integrable, LayeredIntegration
 
-CONFIGURATION: Final = FileKind("a configuration file", 16 << 20, Failures(hints={ConflictError: "try again"}))
+CONFIGURATION_FILE: Final = FileKind("a configuration file", 16 << 20, FileErrors(hints={ConflictError: "try again"}))
 
 
-class Changed(NamedTuple):
+class ChangedFile(NamedTuple):
     """A file of a tool, before and after; ``None`` where there is none."""
 
     path: str
@@ -33,11 +33,11 @@ class Changed(NamedTuple):
     after: bytes | None
 
     def difference(self, *, back: bool = False) -> list[str]:
-        """See `difference.shown`; of a change that is taken ``back``, the values that return are hidden."""
+        """See `difference.format_diff`; of a change that is taken ``back``, the values that return are hidden."""
         if is_executable(self.after or self.before):
             return [f"{'+' if self.after else '-'} (a copy of the FactoryWager launcher)"]
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
-        return shown(after, before, "+-") if back else shown(before, after)
+        return format_diff(after, before, "+-") if back else format_diff(before, after)
 
 
 def plan_change(
@@ -50,20 +50,20 @@ def plan_change(
 ) -> Flow[ToolChange]:
     """The change of a tool's files, given its settings elsewhere if it has any."""
     if hasattr(module, "plan_change"):
-        return (yield from cast("Layered", module).plan_change(paths, texts, places, program, environment))
+        return (yield from cast("LayeredIntegration", module).plan_change(paths, texts, places, program, environment))
     return module.change(paths, texts, places, program)
 
 
 def read_text(path: str) -> str | None:
     """Return a tool's file, or ``None`` if there is none."""
-    raw = read_if_there(path, CONFIGURATION)
+    raw = read_if_exists(path, CONFIGURATION_FILE)
     return None if raw is None else raw.decode("utf-8", "surrogateescape")
 
 
-def list_changes(before: Mapping[str, str | None], after: Mapping[str, str | None]) -> list[Changed]:
+def list_changes(before: Mapping[str, str | None], after: Mapping[str, str | None]) -> list[ChangedFile]:
     """Return the files whose texts differ."""
     return [
-        Changed(
+        ChangedFile(
             path, *(None if text is None else text.encode("utf-8", "surrogateescape") for text in (before[path], new))
         )
         for path, new in after.items()
@@ -81,29 +81,29 @@ def find_setting(tool: str, paths: Sequence[str], texts: Sequence[str | None]) -
     return next(found, None)
 
 
-def draft_of(path: str) -> FileDraft:
+def make_draft(path: str) -> FileDraft:
     """The new version of a file, while it is written."""
-    return FileDraft(path, f"{path}.factorywager", CONFIGURATION)
+    return FileDraft(path, f"{path}.factorywager", CONFIGURATION_FILE)
 
 
-def rehearse(files: Sequence[Changed]) -> None:
-    """Refuse what `put` would refuse, as far as that can be known."""
+def check_writable(files: Sequence[ChangedFile]) -> None:
+    """Refuse what `write_change` would refuse, as far as that can be known."""
     for each in files:
         if each.before is not None:
-            draft_of(each.path).rehearse(each.after or b"")
+            make_draft(each.path).check_writable(each.after or b"")
         elif each.after is not None:
-            rehearse_over(each.path, CONFIGURATION.failures, makes_directories=True)
+            check_can_write(each.path, CONFIGURATION_FILE.failures, makes_directories=True)
 
 
-def put(change: Changed) -> None:
+def write_change(change: ChangedFile) -> None:
     """Put one version of a file in the other's place, in one step."""
     path, before, after = change
     if before == after:
         return
     if after is None:
-        remove(path, CONFIGURATION.failures)
+        remove(path, CONFIGURATION_FILE.failures)
         return
-    draft = draft_of(path)
+    draft = make_draft(path)
     if before is None:
         make_public_directory(os.path.dirname(path))
         draft.write(after, 0o700 if after.startswith(b"#!") else 0o600)
@@ -113,20 +113,20 @@ def put(change: Changed) -> None:
         draft.swap(before)
 
 
-def startable(program: str, environment: Mapping[str, str]) -> str:
+def require_in_path(program: str, environment: Mapping[str, str]) -> str:
     """The path of one of our programs, as other programs find it.
 
     Raises:
         PlatformError: they would not.
     """
     try:
-        return find(program, environment)
+        return find_program(program, environment)
     except PlatformError:
-        from ...model.installation import for_every_program
+        from ...model.installation import format_global_install_hint
 
         raise PlatformError(
             f"{program} is not in PATH, so other tools cannot start it",
-            hint=f"{for_every_program()}; then try again",
+            hint=f"{format_global_install_hint()}; then try again",
         ) from None
 
 

@@ -12,12 +12,12 @@ from urllib.parse import quote, unquote
 
 from ...errors import ArgumentValueError
 from ...flow import Flow
-from ..helpers.git import account
-from ..helpers.question import entry_name, place_and_user
+from ..helpers.git import normalize_account
+from ..helpers.question import entry_name, parse_entry_name
 from . import git_helpers
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, drop_lines, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, drop_lines, setting_conflict_error
 from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config
-from .git_helpers import HELPER, OWN, is_default_store, is_own
+from .git_helpers import HELPER_KEY, OWN_HELPER, is_default_store, is_own
 from .logins import StoredLogins
 
 PROGRAM: Final = git_helpers.PROGRAM
@@ -29,7 +29,7 @@ _PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads a
 _USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
 # Our helper without options, and the empty value above it.
 _OWN_LINES: Final = re.compile(
-    rf'^(?:[ \t]*helper *= *\n)?[ \t]*helper *= *"?(?:{OWN}|[^\n!]*{PROGRAM})"?[ \t]*(?:\n|\Z)', re.MULTILINE
+    rf'^(?:[ \t]*helper *= *\n)?[ \t]*helper *= *"?(?:{OWN_HELPER}|[^\n!]*{PROGRAM})"?[ \t]*(?:\n|\Z)', re.MULTILINE
 )
 _HEADER: Final = re.compile(r'[ \t]*\[(?i:credential)(?: +"(.*)")?\]')
 _NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
@@ -66,7 +66,7 @@ def plan_change(
     environment: Mapping[str, str],
 ) -> Flow[ToolChange]:
     if (texts[0] or "").rstrip("\r\n").endswith("\\"):
-        raise taken(paths[0], "the last line ends with a backslash")
+        raise setting_conflict_error(paths[0], "the last line ends with a backslash")
     return change(paths, texts, places, program, (yield from read_config(environment)))
 
 
@@ -78,32 +78,32 @@ def change(
     config: GitConfig | None = None,
 ) -> ToolChange:
     text, kept = texts[0] or "", texts[1:]
-    urls = [_url(place) for place in places]
+    urls = [_normalize_url(place) for place in places]
     known = config or GitConfig()
-    stay = {} if urls else git_helpers.find_kept(known, paths)
+    stay = {} if urls else git_helpers.find_host_helpers(known, paths)
     # By its path: cron, and what a desktop starts, have a PATH without it.  Earlier versions wrote the name.
-    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN
+    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN_HELPER
     sections = {}
     for url in urls or [""]:
-        is_written = any(_section(url, [each]) in text for each in (helper, OWN))
+        is_written = any(_format_section(url, [each]) in text for each in (helper, OWN_HELPER))
         if not is_written or (config and not any(map(is_own, list_helpers(config.general, url)))):
             sections[url] = [helper]
     if sections:
         sections |= {url: [each.value for each in helpers] for url, helpers in stay.items()}
         # The empty value disables the helpers above it: git asks all, and stores what it learns in each.
         text += "\n" if text and not text.endswith("\n") else ""
-        text += "".join(_section(*each) for each in sections.items())
-    added = [GitSetting(paths[0], url, HELPER, each) for url, names in sections.items() for each in ("", *names)]
+        text += "".join(_format_section(*each) for each in sections.items())
+    added = [GitSetting(paths[0], url, HELPER_KEY, each) for url, names in sections.items() for each in ("", *names)]
     disabled = git_helpers.find_disabled(known, added)
     for each in disabled:
         if each.origin == paths[0] and each.value.startswith("store ") and not is_default_store(each, paths):
-            error = taken(paths[0], f"git keeps credentials in a custom file (helper = {each.value})")
+            error = setting_conflict_error(paths[0], f"git keeps credentials in a custom file (helper = {each.value})")
             error.hint = f"move that file's lines to {paths[1]}, remove the helper setting, then try again"
             raise error
     values: dict[str, str] = {}
     left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
     if not _USER.search(text) and not any(each.key == "credential.username" for each in known.general):
-        text = _with_first_users(text, values)
+        text = _pin_default_users(text, values)
     unused = [
         url for url in stay if not any(is_default_store(each, paths) for each in list_helpers(known.general, url))
     ]
@@ -117,14 +117,16 @@ def change(
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     settings = ((yield from read_config(logins.environment)) or GitConfig()).general
     elsewhere = "".join(
-        _section(each.url, [each.value]) for each in settings if each.origin != paths[0] and each.key == HELPER
+        _format_section(each.url, [each.value])
+        for each in settings
+        if each.origin != paths[0] and each.key == HELPER_KEY
     )
     text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")), elsewhere)
     kept = list(texts[1:])
     there: dict[str, str] = {}
     for each in kept:
         _without_logins(each, (), (), there, by_path=False)
-    accounts = {name: place_and_user("git", name) or ("", "") for name in order if name not in there}
+    accounts = {name: parse_entry_name("git", name) or ("", "") for name in order if name not in there}
     lines: dict[tuple[str, str], str] = {}
     for name, (place, user) in accounts.items():
         if not any(covers_url(url, place) for url in urls):
@@ -146,12 +148,12 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         if not any(each[0].startswith(f"{place}/") and (each[1], lines[each]) == (user, password) for each in lines):
             scheme, _, rest = place.partition("://")
             login = f"{quote(user or 'x-access-token', safe='')}:{quote(password, safe='')}"
-            kept[at] = appended(kept[at], f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
+            kept[at] = append_block(kept[at], f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
     return text, *kept
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    url, user = place_and_user("git", login.entry) or ("", "")
+    url, user = parse_entry_name("git", login.entry) or ("", "")
     scheme, _, rest = url.partition("://")
     host, _, path = rest.partition("/")
     said = {"protocol": scheme, "host": host, "path": path, "username": user}
@@ -180,11 +182,11 @@ def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[
             urls.append(url)
             kept += drop_lines(_OWN_LINES.sub("\0\n", section), lambda line: line == "\0\n")
             continue
-        users = {each[1]: name for name in names if (each := place_and_user("git", name)) and each[0] == url}
+        users = {each[1]: name for name in names if (each := parse_entry_name("git", name)) and each[0] == url}
         chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
         helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
         is_copy = helpers and all(each in kept + elsewhere for each in helpers)
-        if urls and chosen and len(users) > 1:  # from `_with_first_users`
+        if urls and chosen and len(users) > 1:  # from `_pin_default_users`
             first += chosen
         elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
             kept += section
@@ -198,7 +200,7 @@ def _uses_store(url: str, paths: Sequence[str], settings: Sequence[GitSetting]) 
     return any(is_default_store(each, paths) for each in list_helpers(others, url))
 
 
-def _section(url: str, helpers: Sequence[str]) -> str:
+def _format_section(url: str, helpers: Sequence[str]) -> str:
     name = f'credential "{_escape(url)}"' if url else "credential"
     return "".join([f"[{name}]\n\thelper =\n", *(f"\thelper = {_quote(each)}\n" for each in helpers)])
 
@@ -213,14 +215,14 @@ def _quote(value: str) -> str:
     return f'"{escaped}"' if _NEEDS_QUOTES.search(value) else escaped
 
 
-def _with_first_users(text: str, values: Mapping[str, str]) -> str:
+def _pin_default_users(text: str, values: Mapping[str, str]) -> str:
     """Of several accounts for a place, git takes the first line's if a URL names none; the store keeps no order."""
     users: dict[str, list[str]] = {}
-    for place, user in filter(None, (place_and_user("git", name) for name in values)):
+    for place, user in filter(None, (parse_entry_name("git", name) for name in values)):
         users.setdefault(place, []).append(user)
     for place, (first, *more) in users.items():
         if more and first:  # a login for any user comes first by itself
-            text = appended(text, f'[credential "{place}"]\n\tusername = {_quote(first)}\n')
+            text = append_block(text, f'[credential "{place}"]\n\tusername = {_quote(first)}\n')
     return text
 
 
@@ -257,7 +259,7 @@ def _without_logins(
         if login is None or any(covers_url(each, host) for each in others) or (urls and host not in urls):
             left.append(line)
             continue
-        user, password = account(unquote(login[2]), unquote(login[3]))
+        user, password = normalize_account(unquote(login[2]), unquote(login[3]))
         path = unquote(login[5] or "").strip("/")
         places = dict.fromkeys((f"{host}/{path}" if path else host, *(() if by_path else (host,))))
         names = [entry_name("git", place, user) for place in places]
@@ -269,7 +271,7 @@ def _without_logins(
     return kept if kept is None or len(left) == len(kept.splitlines()) else "".join(left)
 
 
-def _url(place: str) -> str:
+def _normalize_url(place: str) -> str:
     url = place.rstrip("/") if "://" in place else f"https://{place}"
     if not _URL.fullmatch(url):
         raise ArgumentValueError("expected a host or URL, such as https://example.com")

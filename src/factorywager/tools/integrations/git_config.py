@@ -13,12 +13,12 @@ from typing import Final, NamedTuple
 
 from ...errors import PlatformError
 from ...flow import Deadline, Flow
-from ...transports.processes import Command, Run, find
+from ...transports.processes import Command, RunProcess, find_program
 
-_PATIENCE: Final = 30.0  # seconds
+_TIMEOUT: Final = 30.0  # seconds
 _QUERY: Final = ("--includes", "--show-origin", "--null", "--get-regexp", r"^(credential|includeif)\.")
 _NO_MATCH: Final = 1  # exit status
-_OF_COMMAND: Final = ("GIT_CONFIG_COUNT", "GIT_CONFIG_PARAMETERS")
+_COMMAND_LINE_VARIABLES: Final = ("GIT_CONFIG_COUNT", "GIT_CONFIG_PARAMETERS")
 _URL: Final = re.compile(r"(?:([^:/]+)://)?(?:([^/]*)@)?([^/]*)/?(.*?)/*", re.DOTALL)
 _DEFAULT_PORTS: Final = {"https": ":443", "http": ":80"}
 
@@ -60,11 +60,13 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
         DeadlineError: git does not answer.
     """
     try:
-        git = find("git", environment)
+        git = find_program("git", environment)
     except PlatformError:
         return None
     here = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
-    outside = {name: text for name, text in here.items() if name not in _OF_COMMAND} | {"GIT_DIR": os.devnull}
+    outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES} | {
+        "GIT_DIR": os.devnull
+    }
     general = yield from _list_settings(git, outside)
     conditional: list[GitSetting] = []
     pending, seen = _find_includes(general, environment), set()
@@ -80,7 +82,7 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
 
 
 def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> Flow[list[GitSetting]]:
-    done = yield Run(Command([git, "config", *options, *_QUERY], environment), Deadline(_PATIENCE))
+    done = yield RunProcess(Command([git, "config", *options, *_QUERY], environment), Deadline(_TIMEOUT))
     if done.status != 0 and (done.status != _NO_MATCH or done.complaint):
         raise PlatformError(
             f"cannot read git's configuration: {done.complaint or f'exit status {done.status}'}",

@@ -9,8 +9,8 @@ from typing import Final
 from .git_config import GitConfig, GitSetting, covers_url, list_helpers
 
 PROGRAM: Final = "git-credential-factorywager"
-OWN: Final = "factorywager"
-HELPER: Final = "credential.helper"
+OWN_HELPER: Final = "factorywager"
+HELPER_KEY: Final = "credential.helper"
 
 # A helper can be a shell command with a password in it.  A program with plain words after it has none.
 _NAME: Final = r"""!?(?:'[^'=\n]+'|"[^"=\n]+"|(?:[\w/.:~@+-]|\\.)+)"""
@@ -20,7 +20,7 @@ _UNQUOTED: Final = re.compile(r"[\w/.:-]+")
 
 
 def is_own(helper: GitSetting) -> bool:
-    return helper.value.partition(" ")[0] == OWN or PROGRAM in helper.value
+    return helper.value.partition(" ")[0] == OWN_HELPER or PROGRAM in helper.value
 
 
 def is_default_store(helper: GitSetting, paths: Sequence[str]) -> bool:
@@ -29,7 +29,7 @@ def is_default_store(helper: GitSetting, paths: Sequence[str]) -> bool:
     return name == "store" and options.partition("--file")[2].strip(" ='\"") in ("", "~/.git-credentials", *paths)
 
 
-def find_kept(config: GitConfig, paths: Sequence[str]) -> dict[str, list[GitSetting]]:
+def find_host_helpers(config: GitConfig, paths: Sequence[str]) -> dict[str, list[GitSetting]]:
     """The helpers for single hosts, such as gh's, by URL, wider URLs first.  They are repeated below our section.
 
     A command that may hold a password is not copied out of another file.
@@ -72,7 +72,7 @@ def find_overrides(config: GitConfig, added: Sequence[GitSetting] = ()) -> list[
     """The settings that git reads after ours in the current directory, each as a warning and its fix."""
     earlier = {each.origin for each in (*config.general, *config.conditional)}
     end = max((at + 1 for at, each in enumerate(config.here) if each.origin in earlier), default=0)
-    settings = [each for each in (*config.here[:end], *added, *config.here[end:]) if each.key == HELPER]
+    settings = [each for each in (*config.here[:end], *added, *config.here[end:]) if each.key == HELPER_KEY]
     found = []
     for url in _list_urls(settings):
         matching = [each for each in settings if covers_url(each.url, url)]
@@ -95,7 +95,7 @@ def find_overrides(config: GitConfig, added: Sequence[GitSetting] = ()) -> list[
 
 
 def _list_urls(settings: Iterable[GitSetting]) -> list[str]:
-    return list(dict.fromkeys(each.url for each in settings if each.key == HELPER))
+    return list(dict.fromkeys(each.url for each in settings if each.key == HELPER_KEY))
 
 
 def _describe(helpers: Iterable[GitSetting]) -> str:

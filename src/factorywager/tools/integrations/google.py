@@ -14,7 +14,15 @@ from typing import Final
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Flow
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    format_json_like,
+    parse_json_object,
+    setting_conflict_error,
+)
 from .logins import StoredLogins
 from .windows import use_slashes
 
@@ -22,7 +30,7 @@ PROGRAM: Final = "factorywager"
 SETTING: Final = re.compile(r"factorywager[^\n]* helper google")
 
 _FORMER: Final = "factorywager_former_source"  # for the undo; Google's libraries ignore keys that they do not know
-_PATIENCE: Final = 30_000  # milliseconds; google-auth allows from 5 to 120 seconds
+_TIMEOUT_MS: Final = 30_000  # milliseconds; google-auth allows from 5 to 120 seconds
 _ADVICE: Final = "set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-auth will not run the credential helper"
 
 
@@ -40,38 +48,38 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise NotFoundError(
             f"file not found: {paths[0]}", hint="create it with `gcloud iam workload-identity-pools create-cred-config`"
         )
-    document = json_object(texts[0], paths[0])
+    document = parse_json_object(texts[0], paths[0])
     if document.get("type") != "external_account":
-        error = taken(
+        error = setting_conflict_error(
             paths[0], f"google-auth does not support credential helpers for accounts of type {document.get('type')}"
         )
         error.hint = "declare the file with `as` in factorywager.toml, so that `fw run` passes it as an in-memory file"
         raise error
     name = places[0] if places else "default"
     command = f"{shlex.quote(use_slashes(program))} helper google {shlex.quote(name)}"
-    source = {"executable": {"command": command, "timeout_millis": _PATIENCE}}
+    source = {"executable": {"command": command, "timeout_millis": _TIMEOUT_MS}}
     if document.get("credential_source") == source:
         return ToolChange(texts)
     if "credential_source" in document and not SETTING.search(texts[0]):
         document[_FORMER] = document["credential_source"]
     document["credential_source"] = source
-    return ToolChange((written_json(document, texts[0]),), entry=entry_name("google", name), advice=_ADVICE)
+    return ToolChange((format_json_like(document, texts[0]),), entry=entry_name("google", name), advice=_ADVICE)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     yield from ()
-    document = json_object(texts[0], paths[0])
-    original = json_object(logins.originals.get(paths[0]), paths[0])
+    document = parse_json_object(texts[0], paths[0])
+    original = parse_json_object(logins.originals.get(paths[0]), paths[0])
     if source := document.pop(_FORMER, None) or original.get("credential_source"):
         document["credential_source"] = source
     else:
         document.pop("credential_source", None)
         logins.omit("google:credential_source", "the former one is unknown; create the file again with gcloud")
-    return (written_json(document, texts[0]),)
+    return (format_json_like(document, texts[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    document = json_object(texts[0], paths[0])
+    document = parse_json_object(texts[0], paths[0])
     variables = {  # google-auth, pluggable.py
         "GOOGLE_EXTERNAL_ACCOUNT_AUDIENCE": str(document.get("audience", "")),
         "GOOGLE_EXTERNAL_ACCOUNT_TOKEN_TYPE": str(document.get("subject_token_type", "")),

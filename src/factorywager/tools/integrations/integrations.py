@@ -21,36 +21,36 @@ from ...errors import (
 )
 from ...flow import Flow
 from ...ledger.journal import Journal, Stage
-from ...ledger.ledger import Ledger
-from ...ledger.records import Records
+from ...ledger.ledger import JournalWriter
+from ...ledger.records import JournalReader
 from ...model import Ref, Secret
 from ...model.ref import HELPERS
 from ...model.settings import Settings
 from ...operations import Operations
-from ...operations.follow import filled
+from ...operations.follow import resolve_references
 from ...stores.abilities import KeepsVersions, Lasting
 from ...stores.provider import is_native
 from .. import registry
 from ..passwords import Passwords
-from .asking import Asked, Asking, said
+from .asking import LoginVerifier, Verification, describe_login
 from .change import LoginCall, ToolLogin
 from .files import (
-    Changed,
-    draft_of,
+    ChangedFile,
+    check_writable,
     find_setting,
     list_changes,
+    make_draft,
     plan_change,
-    put,
     read_text,
-    rehearse,
-    startable,
+    require_in_path,
     tool_paths,
+    write_change,
 )
 from .logins import Entry, StoredLogins
-from .runs import INTEGRATIONS, IntegratedFile, encode_run, read_run
+from .runs import INTEGRATIONS, IntegrationRecord, encode_run, read_run
 from .undoing import Texts, plan_undo, rebuild_files, record_layouts
 
-__all__ = ["INTEGRATIONS", "IntegratedFile", "IntegrationOutcome", "Integrations"]
+__all__ = ["INTEGRATIONS", "IntegrationOutcome", "IntegrationRecord", "Integrations"]
 
 
 class IntegrationOutcome(NamedTuple):
@@ -66,11 +66,11 @@ class IntegrationOutcome(NamedTuple):
         omitted: the others that it would have, with the reason.
     """
 
-    files: Sequence[Changed]
+    files: Sequence[ChangedFile]
     stored: Sequence[str] = ()
     entry: str | None = None
     advice: str | None = None
-    asked: Sequence[Asked] = ()
+    asked: Sequence[Verification] = ()
     warnings: Sequence[str] = ()
     replaced: Sequence[str] = ()
     restored: Sequence[str] = ()
@@ -107,7 +107,7 @@ class Integrations:
         self._store_named = store
         self._accept = accept
         self._root = root
-        self._records = Records.of(operations, INTEGRATIONS)
+        self._records = JournalReader.of(operations, INTEGRATIONS)
 
     def integrate(self, tool: str, places: Sequence[str]) -> Flow[IntegrationOutcome]:
         """Set a tool up to ask the store; a rehearsal writes nothing.
@@ -123,7 +123,7 @@ class Integrations:
             ArgumentValueError: it has no such place, or the store ends with this process.
         """
         module = registry.integration(tool)
-        program = startable(module.PROGRAM, self._environment)
+        program = require_in_path(module.PROGRAM, self._environment)
         if not isinstance((yield from self._operations.serving(self._operations.terms())), Lasting):
             raise ArgumentValueError(
                 f"other tools cannot use the {self._operations.name} store: its contents are lost when this process "
@@ -138,25 +138,25 @@ class Integrations:
         texts = [before[path] for path in paths]
         change = yield from plan_change(module, paths, texts, places, program, self._environment)
         values = {(HELPERS, name): value for name, value in change.values.items()} | {**change.passwords}
-        values = yield from filled(self._operations, values)
+        values = yield from resolve_references(self._operations, values)
         after = before | {path: new for path, new in zip(paths, change.texts, strict=True) if new != before[path]}
         files = list_changes(before, after)
         logins = [_as_login(*each) for each in values.items()]
-        stored = [said(login) for login in logins]
+        stored = [describe_login(login) for login in logins]
         there = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
         missing = change.entry if there is None else None
-        asked: Sequence[Asked] = ()
+        asked: Sequence[Verification] = ()
         earlier: dict[Entry, str | None] = {}
         if files:
             if change.entry and there is not None:
                 logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), there)))
             calls = {login: module.calls(login, paths, change.texts) for login in logins}
-            asking = Asking(tool, self._environment, self._store_named, self._operations.timeout)
+            asking = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
             if rehearsing:
                 yield from self._store(values, earlier)
-                yield from self._records.rehearse()
-                rehearse(files)
-                asked = [asking.planned(*each) for each in calls.items()]
+                yield from self._records.check_writable()
+                check_writable(files)
+                asked = [asking.plan(*each) for each in calls.items()]
             else:
                 asked = yield from self._move(
                     tool, paths, before, after, values, earlier, asking, calls, change.warnings
@@ -174,7 +174,7 @@ class Integrations:
             NotFoundError: the tool is not set up.
             ConflictError: our setting has been edited; then all files are left as they are.
         """
-        ledger = None if self._operations.caller.rehearsing else (yield from self._hold())
+        ledger = None if self._operations.caller.rehearsing else (yield from self._open_writer())
         try:
             paths, runs = tool_paths(tool, self._environment, self._root), []
             for journal in (yield from self._records.journals()):
@@ -185,10 +185,10 @@ class Integrations:
             present, undone = yield from plan_undo(tool, paths, runs, logins, (yield from self._records.fingerprints()))
             files = list_changes(present, undone)
             if ledger is None:
-                yield from self._records.rehearse()
-                rehearse(files)
+                yield from self._records.check_writable()
+                check_writable(files)
             else:
-                _put_back(files)
+                _restore_files(files)
                 yield from ledger.drop(*(run.journal for run in runs))
         finally:
             self._close(ledger)
@@ -265,31 +265,31 @@ class Integrations:
         after: Texts,
         values: Mapping[Entry, str],
         earlier: dict[Entry, str | None],
-        asking: Asking,
+        asking: LoginVerifier,
         calls: Mapping[ToolLogin, Sequence[LoginCall]],
         warnings: Sequence[str],
-    ) -> Flow[list[Asked]]:
+    ) -> Flow[list[Verification]]:
         """Store what leaves the files, write them, and have the tool ask for it; or leave everything as it was."""
         files = list_changes(before, after)
-        journal: Journal[IntegratedFile] | None = None
-        ledger = yield from self._hold()
+        journal: Journal[IntegrationRecord] | None = None
+        ledger = yield from self._open_writer()
         try:
             try:
                 prints = ledger.fingerprints
                 layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, prints)
                 yield from self._store(values, earlier)
-                notes = [IntegratedFile(tool, path, before[path] is None) for path in paths]
+                notes = [IntegrationRecord(tool, path, before[path] is None) for path in paths]
                 journal = yield from ledger.begin(notes, encode_run([*values], layouts), self._now)
                 for each in files:
-                    put(each)
+                    write_change(each)
                 asked = []
                 for login, ways in calls.items():
                     try:
-                        asked.append((yield from asking.ask(login, ways)))
+                        asked.append((yield from asking.verify(login, ways)))
                     except LockedError:
-                        if not self._accept(said(login)):
+                        if not self._accept(describe_login(login)):
                             raise
-                        asked.append(asking.planned(login, ways))
+                        asked.append(asking.plan(login, ways))
                     except PlatformError as error:
                         error.hint = "; ".join(warnings) or error.hint  # the likely cause
                         raise
@@ -299,9 +299,9 @@ class Integrations:
                 if journal is not None:
                     written = [each for each in files if read_text(each.path) != before[each.path]]
                     for each in files:
-                        draft_of(each.path).remove()
+                        make_draft(each.path).remove()
                     # Raises if the tool has written a file meanwhile; the entries then stay for `--undo`.
-                    _put_back([Changed(each.path, each.after, each.before) for each in written])
+                    _restore_files([ChangedFile(each.path, each.after, each.before) for each in written])
                 for entry, value in earlier.items():
                     yield from self._write(entry, value)
                 if journal is not None:
@@ -312,12 +312,12 @@ class Integrations:
 
     def _recover(self, tool: str) -> Flow[None]:
         """Take back what a killed process has left of a change: the tool may never have got its logins."""
-        if not any(map(partial(_is_left, tool), (yield from self._records.journals()))):
+        if not any(map(partial(_is_interrupted, tool), (yield from self._records.journals()))):
             return
-        ledger = yield from self._hold()
+        ledger = yield from self._open_writer()
         try:
             for journal in reversed((yield from ledger.journals())):
-                if not _is_left(tool, journal):
+                if not _is_interrupted(tool, journal):
                     continue
                 run = yield from read_run(self._records, journal)
                 present = {path: read_text(path) for path in run.paths}
@@ -327,40 +327,40 @@ class Integrations:
                 rebuilt = yield from rebuild_files(tool, run, present, logins, ledger.fingerprints)
                 # A new file has no credential, and another tool may share it by now.
                 if rebuilt.keys() >= {*run.changed} - {item.path for item in journal.items if item.new}:
-                    _put_back(list_changes(present, rebuilt))
+                    _restore_files(list_changes(present, rebuilt))
                     yield from ledger.drop(journal)
                 else:  # this change completes it, and `--undo` reverts both
                     yield from ledger.reach(journal, Stage.DONE)
         finally:
             self._close(ledger)
 
-    def _hold(self) -> Flow[Ledger[IntegratedFile]]:
+    def _open_writer(self) -> Flow[JournalWriter[IntegrationRecord]]:
         """The ledger, after what a killed process left beside the files has been removed."""
-        ledger = yield from self._records.hold()
+        ledger = yield from self._records.open_writer()
         try:
             for journal in (yield from ledger.journals()):
                 for note in journal.items:
-                    draft_of(note.path).remove()
+                    make_draft(note.path).remove()
         except BaseException:
             ledger.close()
             raise
         return ledger
 
-    def _close(self, ledger: Ledger[IntegratedFile] | None) -> None:
+    def _close(self, ledger: JournalWriter[IntegrationRecord] | None) -> None:
         self._records.close()
         if ledger is not None:
             ledger.close()
 
 
-def _is_left(tool: str, journal: Journal[IntegratedFile]) -> bool:
+def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:
     return journal.unfinished and journal.items[0].tool == tool
 
 
-def _put_back(files: Sequence[Changed]) -> None:
+def _restore_files(files: Sequence[ChangedFile]) -> None:
     """The credentials return before our setting goes."""
     for each in reversed(files):
-        draft_of(each.path).remove()
-        put(each)
+        make_draft(each.path).remove()
+        write_change(each)
 
 
 def _as_login(entry: Entry, value: str) -> ToolLogin:
@@ -368,4 +368,4 @@ def _as_login(entry: Entry, value: str) -> ToolLogin:
 
 
 def _describe(entry: Entry) -> str:
-    return said(_as_login(entry, ""))
+    return describe_login(_as_login(entry, ""))

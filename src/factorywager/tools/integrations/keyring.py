@@ -13,7 +13,15 @@ from urllib.parse import quote, unquote
 from ...flow import Flow
 from ...model.reference import SCHEME
 from ...model.shell import quote_argument
-from .change import SHARED, Exists, directories, drop_lines, is_executable, starter, taken
+from .change import (
+    SHARED_SCRIPT_HEADER,
+    Exists,
+    build_launcher,
+    drop_lines,
+    is_executable,
+    setting_conflict_error,
+    split_path_list,
+)
 from .files import read_text, tool_paths
 from .logins import StoredLogins
 
@@ -34,7 +42,7 @@ def command_path(environment: Mapping[str, str], home: str, exists: Exists, leav
         leave_out: directories of the path in which it would not be found.
     """
     ending = ".exe" if environment.get("APPDATA") else ""
-    there = [each for each in directories(environment.get("PATH", ""), environment) if each not in leave_out]
+    there = [each for each in split_path_list(environment.get("PATH", ""), environment) if each not in leave_out]
     for name in ("keyring", PROGRAM):
         for directory in there:
             if exists(f"{directory}/{name}{ending}"):
@@ -48,10 +56,10 @@ def command(path: str, text: str | None, program: str) -> str:
     Raises:
         ConflictError: it is another program.
     """
-    if text is None or text.startswith(SHARED):
-        return starter(path, text, program, SHARED)
+    if text is None or text.startswith(SHARED_SCRIPT_HEADER):
+        return build_launcher(path, text, program, SHARED_SCRIPT_HEADER)
     if "factorywager" not in text:
-        raise taken(path, "another `keyring` command is already installed there")
+        raise setting_conflict_error(path, "another `keyring` command is already installed there")
     return text
 
 
@@ -70,7 +78,7 @@ def revert(
     """The text with passwords in its URLs again, and ``keyring`` if the other tool still needs it.
 
     Args:
-        asked: see `without_passwords`.
+        asked: see `strip_passwords`.
     """
     restored = ""
     text = drop_lines(texts[0] or "", lambda line: line.strip() == MARK.strip() or _PROVIDER.match(line))
@@ -90,7 +98,7 @@ def revert(
                     break
         restored += line[at:]
     script, others = texts[1] or "", tool_paths(other, logins.environment)
-    is_ours = script.startswith(SHARED) or (
+    is_ours = script.startswith(SHARED_SCRIPT_HEADER) or (
         is_executable(script.encode("utf-8", "surrogateescape")) and "factorywager.contrib.keyring_command" in script
     )
     is_needed = others[1] == paths[1] and find_setting(others, [read_text(others[0]), script])
@@ -105,9 +113,7 @@ def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
     return [f"{tool} will not use the store while {variable}={environment[variable]} is set; unset it to change that"]
 
 
-def without_passwords(
-    path: str, text: str | None, asked: Callable[[str], str]
-) -> tuple[str, dict[tuple[str, str], str]]:
+def strip_passwords(path: str, text: str | None, asked: Callable[[str], str]) -> tuple[str, dict[tuple[str, str], str]]:
     """A text whose URLs have users and no passwords, and the passwords, by host and user.
 
     A user with several passwords for one host has one for each URL; pip and uv ask for the URL first.  What stands in a
@@ -125,7 +131,7 @@ def without_passwords(
         comment = _COMMENT.search(line)
         said = line[: comment.start()] if comment else line
         if _REFERENCE.search(said):
-            error = taken(path, "it contains an fw:// reference instead of a URL")
+            error = setting_conflict_error(path, "it contains an fw:// reference instead of a URL")
             error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then try again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(said):

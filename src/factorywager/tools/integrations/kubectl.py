@@ -16,8 +16,8 @@ from ...errors import CorruptError, NotFoundError
 from ...flow import Flow
 from ...model import Secret
 from ..helpers import kubectl as helper
-from ..helpers.question import FoundCredential, Question, entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, directories, taken
+from ..helpers.question import CredentialRequest, FoundCredential, entry_name
+from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
 from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
@@ -28,12 +28,12 @@ _USER: Final = re.compile(
     r"^( *)- name: (\S+(?: +[^\s#]\S*)*)(?: +#.*)?\n\1  user:(?: \{\})?\n?((?:\1    .*(?:\n|\Z))*)", re.MULTILINE
 )
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
-_PLAIN: Final = ("token", "client-certificate-data", "client-key-data")
-_CREDENTIALS: Final = (*_PLAIN, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
+_EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
+_CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
 _EXEC: Final = re.compile(r"^( *)exec:\n(?:\1 .*(?:\n|\Z))*", re.MULTILINE)
 _PEM: Final = re.compile(r"-----BEGIN .*?-----END [^-]*-----\s*", re.DOTALL)
-_ASKS: Final = "command: factorywager"
-_FORMER: Final = re.compile(r"(?<=apiVersion: client\.authentication\.k8s\.io/)v1$", re.MULTILINE)
+_OWN_COMMAND: Final = "command: factorywager"
+_V1_API: Final = re.compile(r"(?<=apiVersion: client\.authentication\.k8s\.io/)v1$", re.MULTILINE)
 # With `--dry-run=client` kubectl reads the user's plug-in and sends nothing.  Google's kubectl also asks the server for
 # its version: nothing can listen at port 0, so it gets no answer, and the token stays here.
 _CHECK: Final = ("create", "configmap", "x", "--dry-run=client", "--output=name", "--server=https://127.0.0.1:0")
@@ -57,7 +57,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     if environment.get("APPDATA"):  # on Windows, the first home that has the file (client-go, util/homedir)
         homes = (environment.get("HOME"), environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", ""))
         home = next((each for each in homes if each and exists(f"{each}/.kube/config")), home)
-    return directories(environment.get("KUBECONFIG", ""), environment) or [f"{home}/.kube/config"]
+    return split_path_list(environment.get("KUBECONFIG", ""), environment) or [f"{home}/.kube/config"]
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
@@ -70,7 +70,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         for match in _users(text or ""):
             found.setdefault(match[2].strip("\"'"), (at, match))  # as kubectl: the first file's user counts
     if not found:
-        error = taken(paths[0], "no users found in kubectl's standard layout")
+        error = setting_conflict_error(paths[0], "no users found in kubectl's standard layout")
         error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
         raise error
     values: dict[str, str] = {}
@@ -83,25 +83,27 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         at, user = found[name]
         indent, _, block = user.groups()
         plugin, asked = _find_plugin(block)
-        said = _said(block.replace(plugin, ""))
-        has_newer = asked == name and ("token" in said or said.keys() >= {*_PLAIN[1:]})  # from `set-credentials`
-        if (_ASKS in block and not has_newer) or not (places or said):
-            written[at] = _renewed(written[at] or "", block)
+        said = _parse_user_fields(block.replace(plugin, ""))
+        has_newer = asked == name and (
+            "token" in said or said.keys() >= {*_EMBEDDED_FIELDS[1:]}
+        )  # from `set-credentials`
+        if (_OWN_COMMAND in block and not has_newer) or not (places or said):
+            written[at] = _use_v1beta1(written[at] or "", block)
             continue
-        if not said.keys() <= set(_PLAIN):
+        if not said.keys() <= set(_EMBEDDED_FIELDS):
             if places:
-                raise taken(paths[at], f"user {name} uses an unsupported kind of credentials")
+                raise setting_conflict_error(paths[at], f"user {name} uses an unsupported kind of credentials")
             continue
         if said:
-            values[entry_name("kubectl", name)] = _value(said, name, paths[at])
+            values[entry_name("kubectl", name)] = _build_credential(said, name, paths[at])
         else:
             entry = entry_name("kubectl", name)
         plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
         head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
         before, _, after = (written[at] or "").partition(user[0])
         written[at] = f"{before}{head}\n{plugin}{after}"
-    if written == list(texts) and not any(_ASKS in (text or "") for text in texts):
-        raise taken(paths[0], "no user has an embedded token or key")
+    if written == list(texts) and not any(_OWN_COMMAND in (text or "") for text in texts):
+        raise setting_conflict_error(paths[0], "no user has an embedded token or key")
     return ToolChange(written, values, entry)
 
 
@@ -113,7 +115,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             if not plugin:
                 continue
             block = user[3].replace(plugin, "")
-            if not _said(block).keys() & {*_CREDENTIALS}:
+            if not _parse_user_fields(block).keys() & {*_CREDENTIALS}:
                 fields = yield from _read_fields(entry_name("kubectl", name), logins)
                 block = user[3].replace(
                     plugin, "".join(f"{user[1]}    {key}: {each}\n" for key, each in fields.items())
@@ -143,7 +145,7 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     )
 
 
-def _said(block: str) -> dict[str, str]:
+def _parse_user_fields(block: str) -> dict[str, str]:
     """A user's credentials, by their keys; a comment is no part of a value."""
     said = {}
     for line in block.splitlines():
@@ -161,7 +163,7 @@ def _find_plugin(block: str) -> tuple[str, str]:
     from ...formats.yaml_tree import read_documents
 
     found = _EXEC.search(block)
-    if found and _ASKS in found[0]:
+    if found and _OWN_COMMAND in found[0]:
         plugin = read_documents(found[0], "the kubeconfig")[0]["exec"]
         words = [str(word) for word in plugin.get("args") or ()]
         if words[:-1] == ["helper", "kubectl"] and not plugin.get("env"):
@@ -174,21 +176,21 @@ def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
     if (value := (yield from logins.read(name, multiline=True))) is None:
         return {}
     try:
-        status = json.loads(helper.answer(Question("kubectl", "get"), FoundCredential("", Secret(value))).data)[
-            "status"
-        ]
+        status = json.loads(
+            helper.answer(CredentialRequest("kubectl", "get"), FoundCredential("", Secret(value))).data
+        )["status"]
     except CorruptError as error:
         logins.omit(name, error.message)
         return {}
     if token := status.get("token"):
         return {"token": token if re.fullmatch(r"[A-Za-z][\w.+/=~-]{5,}", token) else json.dumps(token)}
     parts = (status["clientCertificateData"], status["clientKeyData"])
-    return {key: b64encode(part.encode()).decode() for key, part in zip(_PLAIN[1:], parts, strict=True)}
+    return {key: b64encode(part.encode()).decode() for key, part in zip(_EMBEDDED_FIELDS[1:], parts, strict=True)}
 
 
-def _renewed(text: str, block: str) -> str:
+def _use_v1beta1(text: str, block: str) -> str:
     """A file whose plug-in of ours every kubectl knows."""
-    return text.replace(block, _FORMER.sub("v1beta1", block)) if _ASKS in block else text
+    return text.replace(block, _V1_API.sub("v1beta1", block)) if _OWN_COMMAND in block else text
 
 
 def _users(text: str) -> Iterator[re.Match[str]]:
@@ -196,7 +198,7 @@ def _users(text: str) -> Iterator[re.Match[str]]:
     return _USER.finditer(text, *section.span()) if section else iter(())
 
 
-def _value(said: Mapping[str, str], name: str, path: str) -> str:
+def _build_credential(said: Mapping[str, str], name: str, path: str) -> str:
     """A token, or a certificate and its key in PEM, as `tools.helpers.kubectl` reads it.
 
     The key is the last, so that a reference in its place has an end.
@@ -204,7 +206,9 @@ def _value(said: Mapping[str, str], name: str, path: str) -> str:
     if "token" in said:
         return said["token"]
     try:
-        texts = [b64decode(said.get(field, ""), validate=True).decode(errors="replace") for field in _PLAIN[1:]]
+        texts = [
+            b64decode(said.get(field, ""), validate=True).decode(errors="replace") for field in _EMBEDDED_FIELDS[1:]
+        ]
     except ValueError:
         raise CorruptError(
             f"{path}: the certificate or key of user {name} is not valid base64 of a PEM text",

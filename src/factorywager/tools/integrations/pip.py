@@ -13,7 +13,18 @@ from typing import Final
 from ...errors import ArgumentValueError
 from ...flow import Flow
 from . import keyring
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, directories, head, prints, taken
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    expect_output,
+    find_section,
+    insert_below,
+    setting_conflict_error,
+    split_path_list,
+)
 from .keyring import MARK
 from .logins import StoredLogins
 
@@ -22,7 +33,7 @@ find_setting: Final = keyring.find_setting
 
 _LINE: Final = "keyring-provider = subprocess"
 # What pip itself would find.  Before version 23.1 it has no such choice of a provider, and asks none with `--no-input`.
-_ASK: Final = """\
+_CHECK_SCRIPT: Final = """\
 import sys
 try:
     import pip
@@ -60,7 +71,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     elif exists(of_macos):
         new = f"{of_macos}/pip.conf"
     own = old if exists(old) and not exists(new) else new
-    path = directories(environment.get("PATH", ""), environment)
+    path = split_path_list(environment.get("PATH", ""), environment)
     environments = [each for each in path if exists(f"{each}/../pyvenv.cfg")]
     return (environment.get("PIP_CONFIG_FILE") or own, keyring.command_path(environment, home, exists, environments))
 
@@ -81,31 +92,34 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "pip is set up for all indexes at once", hint="run `fw integrate pip` without further arguments"
         )
-    text, passwords = keyring.without_passwords(paths[0], texts[0], _spell_url)
+    text, passwords = keyring.strip_passwords(paths[0], texts[0], _normalize_url)
     advice = None if _OTHER.search(text) else _ADVICE
     if found := _OTHER.search(text):
         if found[1] != "subprocess":
-            raise taken(paths[0], f"keyring-provider is already set to {found[1]}")
+            raise setting_conflict_error(paths[0], f"keyring-provider is already set to {found[1]}")
         if MARK not in text:
             text = text[: found.start()] + MARK + text[found.start() :]
-    elif (at := head(text, "global")) is not None:
-        text = below(text, at, MARK + _LINE)
+    elif (at := find_section(text, "global")) is not None:
+        text = insert_below(text, at, MARK + _LINE)
     else:
-        text = appended(text, f"[global]\n{MARK}{_LINE}\n")
+        text = append_block(text, f"[global]\n{MARK}{_LINE}\n")
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords, advice=advice)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    return keyring.revert(paths, texts, logins, _spell_url, "uv")
+    return keyring.revert(paths, texts, logins, _normalize_url, "uv")
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    shows, asked = prints(login.value), (login.entry, login.user)
+    shows, asked = expect_output(login.value), (login.entry, login.user)
     name = f"keyring get {login.entry} {login.user}"
-    own = (LoginCall((each, "-c", _ASK, *asked), shows, unknown=_NO_PIP, name=name, hint=_HINT) for each in _PYTHONS)
+    own = (
+        LoginCall((each, "-c", _CHECK_SCRIPT, *asked), shows, unknown=_NO_PIP, name=name, hint=_HINT)
+        for each in _PYTHONS
+    )
     return (*own, LoginCall(("keyring", "get", *asked), shows))
 
 
-def _spell_url(url: str) -> str:
+def _normalize_url(url: str) -> str:
     """`_get_index_url` of pip ends each URL with a slash."""
     return f"{url.rstrip('/')}/"

@@ -13,10 +13,10 @@ from typing import Final
 
 from ...errors import ArgumentValueError
 from ...flow import Flow
-from ...formats.npmrc import value_of, written
-from ..helpers.question import entry_name, place_and_user
+from ...formats.npmrc import parse_npmrc_value, quote_npmrc_value
+from ..helpers.question import entry_name, parse_entry_name
 from . import npm
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins
 from .windows import shorten_directory, use_slashes
 
@@ -49,24 +49,27 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             hint="install FactoryWager in a directory without spaces",
         )
     own, listed, shared = (text or "" for text in texts)
-    chosen = [npm.registry(place) for place in places]
-    there = [*(place for text in (own, shared) for place, _ in _TOKEN.findall(text)), *npm.moved_places(listed)]
+    chosen = [npm.normalize_registry(place) for place in places]
+    there = [
+        *(place for text in (own, shared) for place, _ in _TOKEN.findall(text)),
+        *npm.list_moved_registries(listed),
+    ]
     helpers = dict(_HELPER.findall(own))
-    wanted = list(dict.fromkeys(chosen or there or helpers or [npm.HUB]))
+    wanted = list(dict.fromkeys(chosen or there or helpers or [npm.DEFAULT_REGISTRY]))
     values: dict[str, str] = {}
 
     def moved(found: re.Match[str]) -> str:
         if found[1] not in wanted or "${" in found[2]:
             return found[0]
-        values[entry_name("npm", found[1])] = value_of(found[2])
+        values[entry_name("npm", found[1])] = parse_npmrc_value(found[2])
         return ""
 
     own = _TOKEN.sub(moved, own)
     for place in wanted:
         line = f"{program} helper pnpm {place}"
         if helpers.get(place, line) != line:
-            raise taken(paths[0], f"{place} already uses the token helper {helpers[place]}")
-        own = appended(own, f"//{place}/:tokenHelper={line}\n")
+            raise setting_conflict_error(paths[0], f"{place} already uses the token helper {helpers[place]}")
+        own = append_block(own, f"//{place}/:tokenHelper={line}\n")
     kept = [place for place, value in _TOKEN.findall(shared) if place in wanted and "${" not in value]
     of_npm = texts[1:]
     if kept:
@@ -85,24 +88,24 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         place, name, line = found[1], entry_name("npm", found[1]), ""
         if not found[2].endswith(f" helper pnpm {place}"):
             continue
-        is_listed = place in npm.moved_places(listed)
+        is_listed = place in npm.list_moved_registries(listed)
         if is_listed and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
             back.add(place)
         elif is_listed and not logins.was_moved(name):
             logins.omit(name, "`fw integrate npm` moved it, and `fw integrate npm --undo` restores it")
         elif place not in there and (token := (yield from logins.read(name))) is not None:
-            line = f"//{place}/:_authToken={written(token)}\n"
+            line = f"//{place}/:_authToken={quote_npmrc_value(token)}\n"
         own = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), own)
     return own, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in back))
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    place, key = place_and_user("npm", login.entry) or ("", "")
+    place, key = parse_entry_name("npm", login.entry) or ("", "")
     if key:  # only a token has a helper
         return npm.calls(login, paths[1:], texts[1:])
     line = dict(_HELPER.findall(texts[0] or ""))[place]
     words = ("pnpm", "config", "get", f"//{place}/:tokenHelper")
     return (
-        LoginCall(words, prints(line), environment={"COREPACK_ENABLE_NETWORK": "0"}, hint=_HINT, checks=True),
-        LoginCall(line.split(), prints(login.value)),
+        LoginCall(words, expect_output(line), environment={"COREPACK_ENABLE_NETWORK": "0"}, hint=_HINT, checks=True),
+        LoginCall(line.split(), expect_output(login.value)),
     )

@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 
 from ...flow import Flow
 from ...ledger.journal import Codec, Journal
-from ...ledger.records import Records, Room
+from ...ledger.records import JournalKind, JournalReader
 from ...model import Secret
 from ...model.stored_format import StoredFormat
 from .logins import Entry
 
 
-class IntegratedFile(NamedTuple):
+class IntegrationRecord(NamedTuple):
     """One of the tool's files.  The journals of 1.4.0 and earlier list only those that changed.
 
     Attributes:
@@ -31,10 +31,10 @@ class IntegratedFile(NamedTuple):
 
 
 FORMAT: Final = StoredFormat("an integration record", 1)
-INTEGRATIONS: Final = Room(
+INTEGRATIONS: Final = JournalKind(
     "integrations",
     "integration",
-    Codec(FORMAT, IntegratedFile._asdict, lambda each: IntegratedFile(**each)),
+    Codec(FORMAT, IntegrationRecord._asdict, lambda each: IntegrationRecord(**each)),
     moved=lambda each, way: each._replace(path=way(each.path)),
 )
 
@@ -55,7 +55,7 @@ class FileLayout(NamedTuple):
     layout: Sequence[int]
 
 
-class Run(NamedTuple):
+class IntegrationRun(NamedTuple):
     """
     Attributes:
         entries: those that it stored.
@@ -63,7 +63,7 @@ class Run(NamedTuple):
         originals: the copies of the files that such a journal has instead, by path.
     """
 
-    journal: Journal[IntegratedFile]
+    journal: Journal[IntegrationRecord]
     entries: Sequence[Entry]
     layouts: Sequence[FileLayout] | None
     originals: dict[str, str]
@@ -82,13 +82,13 @@ def encode_run(entries: Sequence[Entry], layouts: Sequence[FileLayout]) -> dict[
     return {_RUN: Secret(json.dumps({"entries": entries, "layouts": layouts}))}
 
 
-def read_run(records: Records[IntegratedFile], journal: Journal[IntegratedFile]) -> Flow[Run]:
+def read_run(records: JournalReader[IntegrationRecord], journal: Journal[IntegrationRecord]) -> Flow[IntegrationRun]:
     copies = {f"{at}/before": item.path for at, item in enumerate(journal.items)}
     kept = {}
-    for name, value in (yield from records.kept_many(journal, [_RUN, *copies])).items():
+    for name, value in (yield from records.read_saved_many(journal, [_RUN, *copies])).items():
         with value.lease() as view:
             kept[name] = bytes(view).decode("utf-8", "surrogateescape")
     if _RUN not in kept:
-        return Run(journal, (), None, {copies[name]: text for name, text in kept.items()})
+        return IntegrationRun(journal, (), None, {copies[name]: text for name, text in kept.items()})
     run = json.loads(kept[_RUN])
-    return Run(journal, [*map(tuple, run["entries"])], [FileLayout(*each) for each in run["layouts"]], {})
+    return IntegrationRun(journal, [*map(tuple, run["entries"])], [FileLayout(*each) for each in run["layouts"]], {})

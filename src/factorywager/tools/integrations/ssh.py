@@ -14,9 +14,9 @@ from typing import Final
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Flow
 from ..helpers import ssh_agent
-from ..helpers.askpass import spell_key
+from ..helpers.askpass import normalize_key_path
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output
 from .logins import StoredLogins
 from .windows import is_windows_path, shorten_directory, use_slashes
 
@@ -51,15 +51,17 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise NotFoundError("no default ssh key found in ~/.ssh", hint="specify the key file: `fw integrate ssh PATH`")
     if is_windows_path(program):
         for key in keys:
-            text = appended(text, _build_windows_line(program, key))
-        return ToolChange((text, *public), entry=entry_name("ssh-key", spell_key(keys[0])), advice=_WINDOWS_ADVICE)
+            text = append_block(text, _build_windows_line(program, key))
+        return ToolChange(
+            (text, *public), entry=entry_name("ssh-key", normalize_key_path(keys[0])), advice=_WINDOWS_ADVICE
+        )
     for each in (program, *keys):
         if not _PLAIN.fullmatch(each):
             raise ArgumentValueError(
                 f"cannot use {each} in the ssh configuration: expected an absolute path without spaces or quotes"
             )
     for key in keys:
-        text = appended(text, _BLOCK.format(key=key, program=program))
+        text = append_block(text, _BLOCK.format(key=key, program=program))
     return ToolChange((text, *public), entry=entry_name("ssh-key", keys[0]))
 
 
@@ -76,7 +78,7 @@ def _build_windows_line(program: str, key: str) -> str:
             f"ssh cannot run {program}: the path contains spaces or punctuation and has no short (8.3) name",
             hint="install FactoryWager in a directory such as C:\\tools, then try again",
         )
-    return f'Match exec "{command} {ssh_agent.ADD_KEY} {ssh_agent.encode_path(spell_key(key))}"\n'
+    return f'Match exec "{command} {ssh_agent.ADD_KEY} {ssh_agent.encode_path(normalize_key_path(key))}"\n'
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -95,6 +97,8 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     question = f"Enter passphrase for {key}: "
     return (
         LoginCall(
-            (said[1] if said else PROGRAM, question), prints(login.value), environment={"SSH_ASKPASS_PROMPT": None}
+            (said[1] if said else PROGRAM, question),
+            expect_output(login.value),
+            environment={"SSH_ASKPASS_PROMPT": None},
         ),
     )

@@ -10,11 +10,13 @@ from typing import Final, NamedTuple
 from ...errors import FactoryWagerError, PlatformError
 from ...flow import Flow
 from .. import registry
-from .files import find_setting, plan_change, read_text, startable, tool_paths
+from .files import find_setting, plan_change, read_text, require_in_path, tool_paths
 from .git_config import read_config
 from .git_helpers import find_overrides
 
-_STARTED: Final = re.compile(r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n")  # as earlier versions made it
+_LEGACY_LAUNCHER: Final = re.compile(
+    r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n"
+)  # as earlier versions made it
 
 
 class IntegrationState(NamedTuple):
@@ -26,18 +28,20 @@ class IntegrationState(NamedTuple):
     startable: bool
 
 
-def states(environment: Mapping[str, str] = os.environ, root: str | None = None) -> list[IntegrationState]:
+def list_integration_states(
+    environment: Mapping[str, str] = os.environ, root: str | None = None
+) -> list[IntegrationState]:
     """The state of every tool, also of those that were set up by hand.
 
     Args:
         root: the directory of the project whose agents are meant, too.
     """
     found = []
-    for tool in registry.SET_UP if root is None else (*registry.SET_UP, *registry.AGENTS):
+    for tool in registry.INTEGRATION_TOOLS if root is None else (*registry.INTEGRATION_TOOLS, *registry.AGENTS):
         paths = tool_paths(tool, environment, root if tool in registry.AGENTS else None)
         path = find_setting(tool, paths, [*map(read_text, paths)])
         try:
-            startable(registry.integration(tool).PROGRAM, environment)
+            require_in_path(registry.integration(tool).PROGRAM, environment)
             there = True
         except PlatformError:
             there = False
@@ -45,7 +49,9 @@ def states(environment: Mapping[str, str] = os.environ, root: str | None = None)
     return found
 
 
-def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequence[tuple[str, str]]]:
+def find_integration_problems(
+    tool: str, environment: Mapping[str, str] = os.environ
+) -> Flow[Sequence[tuple[str, str]]]:
     """Differences from what `integrate` leaves: values that the files still hold, and helpers beside ours.
 
     Each has a hint.
@@ -57,7 +63,7 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequ
     paths = tool_paths(tool, environment)
     texts = [*map(read_text, paths)]
     found = []
-    program = startable(module.PROGRAM, environment)
+    program = require_in_path(module.PROGRAM, environment)
     try:
         change = yield from plan_change(module, paths, texts, (), program, environment)
     except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
@@ -68,7 +74,7 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequ
         hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
         found.append((f"{', '.join(held)} {still} {number} plaintext {'secret' if number == 1 else 'secrets'}", hint))
     for path, text in zip(paths, texts, strict=True):
-        started = _STARTED.search(text or "")
+        started = _LEGACY_LAUNCHER.search(text or "")
         if started and not os.path.exists(started[1]):
             found.append(
                 (f"{path} runs {started[1]}, which no longer exists", f"run `fw integrate {tool}` to update it")

@@ -14,10 +14,20 @@ from typing import Final
 
 from ...errors import ArgumentValueError
 from ...flow import Flow
-from ...transports.files.exchange import read_if_there
+from ...transports.files.exchange import read_if_exists
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, json_object, starter, taken, written_json
-from .files import CONFIGURATION
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    build_launcher,
+    format_json_like,
+    parse_json_object,
+    setting_conflict_error,
+)
+from .files import CONFIGURATION_FILE
 from .logins import StoredLogins
 
 PROGRAM: Final = "terraform-credentials-factorywager"
@@ -65,8 +75,8 @@ def plan_change(
     if not environment.get("TF_CLI_CONFIG_FILE"):
         directory = glob.escape(os.path.dirname(paths[2]))
         for path in (*glob.glob(f"{directory}/*.tfrc"), *glob.glob(f"{directory}/*.tfrc.json")):
-            if _HELPER.search(read_if_there(path, CONFIGURATION) or b""):
-                raise taken(path, "another credentials helper is already configured")
+            if _HELPER.search(read_if_exists(path, CONFIGURATION_FILE) or b""):
+                raise setting_conflict_error(path, "another credentials helper is already configured")
     return change(paths, texts, places, program)
 
 
@@ -80,24 +90,28 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     text, *others = (each and _TOKEN.sub("", each) for each in configurations)
     for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
         if _BLOCK not in (each or "") and _OTHER.search(each or ""):
-            raise taken(path, "it has a `credentials` block that cannot be moved, or another credentials helper")
-    document = json_object(tokens, paths[2])
+            raise setting_conflict_error(
+                path, "it has a `credentials` block that cannot be moved, or another credentials helper"
+            )
+    document = parse_json_object(tokens, paths[2])
     logins = {
         host: login["token"]
         for host, login in (document.get("credentials") or {}).items()
         if isinstance(login, dict) and login.get("token")
     }
     if logins:
-        tokens = written_json(document | {"credentials": {}}, tokens)
+        tokens = format_json_like(document | {"credentials": {}}, tokens)
     # what `terraform login` has written counts more (`Merge` in cliconfig.go)
     values = {entry_name("terraform", host): token for host, token in (said | logins).items()}
-    script = starter(paths[1], helper, program)
-    return ToolChange((appended(text, _BLOCK), script, tokens, *(appended(each, _BLOCK) for each in others)), values)
+    script = build_launcher(paths[1], helper, program)
+    return ToolChange(
+        (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others)), values
+    )
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     tokens, (text, *others) = texts[2], (each and _OWN.sub("", each) for each in (texts[0], *texts[3:]))
-    document = json_object(tokens, paths[2])
+    document = parse_json_object(tokens, paths[2])
     for name in (yield from logins.list_names("terraform")):
         host, there = name.removeprefix("terraform:"), document.get("credentials") or {}
         if host in there or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
@@ -106,10 +120,10 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             continue
         if logins.was_elsewhere(name, paths[2]):
             block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
-            text, others = appended(text, block), [appended(each, block) for each in others]
+            text, others = append_block(text, block), [append_block(each, block) for each in others]
         else:
             document["credentials"] = there | {host: {"token": token}}
-            tokens = written_json(document, tokens)
+            tokens = format_json_like(document, tokens)
     return text, None, tokens, *others
 
 

@@ -14,7 +14,7 @@ from .. import registry
 from .files import find_setting, read_text
 from .layout import apply_layout, find_words, record_layout
 from .logins import Entry, StoredLogins
-from .runs import FileLayout, Run
+from .runs import FileLayout, IntegrationRun
 
 Texts: TypeAlias = dict[str, str | None]  # by path
 
@@ -22,7 +22,7 @@ _KIND: Final = "integration layout"
 
 
 def plan_undo(
-    tool: str, paths: Sequence[str], runs: Sequence[Run], logins: StoredLogins, prints: Fingerprints | None
+    tool: str, paths: Sequence[str], runs: Sequence[IntegrationRun], logins: StoredLogins, prints: Fingerprints | None
 ) -> Flow[tuple[Texts, Texts]]:
     """Return the files as they are and as they will be.
 
@@ -89,7 +89,9 @@ def record_layouts(
     ]
 
 
-def rebuild_files(tool: str, run: Run, texts: Texts, logins: StoredLogins, prints: Fingerprints | None) -> Flow[Texts]:
+def rebuild_files(
+    tool: str, run: IntegrationRun, texts: Texts, logins: StoredLogins, prints: Fingerprints | None
+) -> Flow[Texts]:
     """Return the files exactly as they were before a run, of those that have not changed since, nor their credentials.
 
     Args:
@@ -103,14 +105,16 @@ def rebuild_files(tool: str, run: Run, texts: Texts, logins: StoredLogins, print
     for number, fingerprint, layout in run.layouts:
         _, path, is_new = run.journal.items[number]
         sources = (texts[path], undone[path])
-        if prints.fit(fingerprint, _KIND, *_encode(*sources)):
+        if prints.matches(fingerprint, _KIND, *_encode(*sources)):
             rebuilt[path] = None if is_new else apply_layout(layout, sources)
     return rebuilt
 
 
-def _group_runs(tool: str, paths: tuple[str, ...], runs: Sequence[Run]) -> dict[tuple[str, ...], list[Run]]:
+def _group_runs(
+    tool: str, paths: tuple[str, ...], runs: Sequence[IntegrationRun]
+) -> dict[tuple[str, ...], list[IntegrationRun]]:
     """The runs by their files, which depend on variables such as ``KUBECONFIG``.  The present files come last."""
-    groups: dict[tuple[str, ...], list[Run]] = {}
+    groups: dict[tuple[str, ...], list[IntegrationRun]] = {}
     for run in runs:
         first = run.paths[0]
         if run.layouts is None and first not in paths and "factorywager" in (read_text(first) or ""):

@@ -12,7 +12,7 @@ from typing import Final
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from . import keyring
-from .change import Exists, LoginCall, ToolChange, ToolLogin, prints, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, expect_output, setting_conflict_error
 from .keyring import MARK
 from .logins import StoredLogins
 
@@ -48,13 +48,13 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "uv is set up for all indexes at once", hint="run `fw integrate uv` without further arguments"
         )
-    text, passwords = keyring.without_passwords(paths[0], texts[0], str)
+    text, passwords = keyring.strip_passwords(paths[0], texts[0], str)
     try:
         said = tomllib.loads(text).get(_KEY)
     except tomllib.TOMLDecodeError:
         raise CorruptError(f"{paths[0]} is not valid TOML", hint="fix the file, then try again") from None
     if said not in (None, "subprocess"):
-        raise taken(paths[0], f"{_KEY} is already set to {said}")
+        raise setting_conflict_error(paths[0], f"{_KEY} is already set to {said}")
     if MARK not in text:
         text = f"{MARK}{'' if said else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
@@ -65,4 +65,4 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    return (LoginCall(("keyring", "get", login.entry, login.user), prints(login.value)),)
+    return (LoginCall(("keyring", "get", login.entry, login.user), expect_output(login.value)),)

@@ -13,16 +13,18 @@ from contextlib import suppress
 from typing import Final
 
 from ...errors import UnavailableError
-from ...model.home import plain_home
+from ...model.home import default_home_without_env
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
-from .connection import NO_BUS_HINT, unreachable
+from .connection import NO_BUS_HINT, make_unreachable_error
 
 _RUNTIME: Final = "/run/user"  # pam_systemd(8) makes a directory there for each user who is logged in
-USER_BUS_MARK: Final = "user-bus"  # a file in `plain_home`: the keyring of this HOME is on the bus in that directory
+USER_BUS_MARK: Final = (
+    "user-bus"  # a file in `default_home_without_env`: the keyring of this HOME is on the bus in that directory
+)
 
 
-class Address(NamedTuple):
+class BusAddress(NamedTuple):
     """The address of a bus.
 
     Attributes:
@@ -34,7 +36,7 @@ class Address(NamedTuple):
     guid: str = ""
 
 
-def session_bus_addresses() -> list[Address]:
+def session_bus_addresses() -> list[BusAddress]:
     """The sockets to try, in order.
 
     ``DBUS_SESSION_BUS_ADDRESS``, else systemd's ``$XDG_RUNTIME_DIR/bus`` (sd_bus_open_user(3)), else the one in
@@ -46,7 +48,7 @@ def session_bus_addresses() -> list[Address]:
     """
     address = os.environ.get("DBUS_SESSION_BUS_ADDRESS")
     if address:
-        paths = list(_sockets(address))
+        paths = list(_parse_addresses(address))
         if paths:
             return paths
         raise UnavailableError(
@@ -61,9 +63,9 @@ def session_bus_addresses() -> list[Address]:
         except FileNotFoundError:
             pass
         except (OSError, ValueError) as error:
-            raise unreachable(error if isinstance(error, OSError) else OSError(str(error))) from None
+            raise make_unreachable_error(error if isinstance(error, OSError) else OSError(str(error))) from None
         else:
-            return [Address(path)]
+            return [BusAddress(path)]
     raise UnavailableError("no D-Bus session bus found", hint=NO_BUS_HINT)
 
 
@@ -77,7 +79,7 @@ def find_user_runtime() -> str | None:
     directory = f"{_RUNTIME}/{os.getuid()}"
     with suppress(UnavailableError):
         if os.path.exists(f"{directory}/bus") and (
-            _has_own_home() or os.path.exists(f"{plain_home()}/{USER_BUS_MARK}")
+            _has_own_home() or os.path.exists(f"{default_home_without_env()}/{USER_BUS_MARK}")
         ):
             return directory
     return None
@@ -107,7 +109,7 @@ def _has_own_home() -> bool:
         return False
 
 
-def _sockets(address: str) -> Iterator[Address]:
+def _parse_addresses(address: str) -> Iterator[BusAddress]:
     """The sockets of an address list, without those of other transports and those that are malformed."""
     for each in address.split(";"):
         transport, _, rest = each.partition(":")
@@ -115,13 +117,13 @@ def _sockets(address: str) -> Iterator[Address]:
             continue
         values = dict(pair.partition("=")[::2] for pair in rest.split(","))
         for key, prefix in (("abstract", "\0"), ("path", "")):
-            path = _decoded(values.get(key, ""))
+            path = _percent_decode(values.get(key, ""))
             if path and "\0" not in path:
-                yield Address(prefix + path, values.get("guid", "").lower())
+                yield BusAddress(prefix + path, values.get("guid", "").lower())
                 break
 
 
-def _decoded(value: str) -> str:
+def _percent_decode(value: str) -> str:
     """A value without its percent-encoding, as a file's name; empty if it is malformed."""
     if "%" not in value:
         return value

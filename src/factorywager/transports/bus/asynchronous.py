@@ -14,11 +14,19 @@ from ...errors import StoreError
 from ...flow import Deadline
 from ...flow.asynchronous import run
 from ...flow.wakeup import Wakeup
-from .connection import NO_ANSWER, Bus, closed, gone, keep, left_to_parent, release
-from .opening import opened
+from .connection import (
+    NO_ANSWER,
+    Bus,
+    keep_socket,
+    make_closed_error,
+    make_disconnected_error,
+    make_forked_error,
+    release_socket,
+)
+from .opening import open_bus_socket
 from .wire.conversation import Exchange, Subscription
 from .wire.message import MethodCall
-from .wire.received import Received
+from .wire.received import IncomingMessage
 
 
 class AsyncBus(Bus):
@@ -26,32 +34,32 @@ class AsyncBus(Bus):
 
     def __init__(self, sock: socket.socket, loop: asyncio.AbstractEventLoop) -> None:
         super().__init__(sock)
-        self._socket = keep(sock)
-        self._release = release  # at the interpreter's exit the module may be gone before this is
+        self._socket = keep_socket(sock)
+        self._release = release_socket  # at the interpreter's exit the module may be gone before this is
         self._descriptor = sock.fileno()
         self._loop = loop
         self._unsent = bytearray()
         self._queue: deque[tuple[Wakeup, int]] = deque()
         self._expected = 0  # calls of tasks that were let in and have not sent them yet
         # The loop must not keep alive a connection that has no other references.
-        self._reader = _weakly(self, AsyncBus._read)
-        self._writer = _weakly(self, AsyncBus._flush)
+        self._reader = _bind_weakly(self, AsyncBus._read)
+        self._writer = _bind_weakly(self, AsyncBus._flush)
         loop.add_reader(self._descriptor, self._reader)
 
     @classmethod
     async def connect(cls, deadline: Deadline) -> AsyncBus:
-        """Connect and authenticate; see `opened`."""
-        return cls(await run(opened(deadline)), asyncio.get_running_loop())
+        """Connect and authenticate; see `open_bus_socket`."""
+        return cls(await run(open_bus_socket(deadline)), asyncio.get_running_loop())
 
     async def call(
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
         meanwhile: Callable[[], object] | None = None,
-        arrived: list[Received | None] | None = None,
-    ) -> list[Received]:
+        arrived: list[IncomingMessage | None] | None = None,
+    ) -> list[IncomingMessage]:
         if not self.accepts(len(calls)):
-            await self.turn(len(calls), deadline)
+            await self.wait_for_turn(len(calls), deadline)
         exchange = self.send(calls)
         try:
             if meanwhile is not None:
@@ -79,20 +87,20 @@ class AsyncBus(Bus):
             UnavailableError: the connection is closed, or the parent process's.
         """
         if self.inherited:
-            raise left_to_parent()
+            raise make_forked_error()
         if self.closed:
-            raise gone()
+            raise make_disconnected_error()
         data, exchange = self.router.send(calls)
         self._write(data)
-        self._let_in()
+        self._wake_waiters()
         return exchange
 
     def forget(self, exchange: Exchange) -> None:
         """Stop waiting for these replies; a task that waits for a turn may have it."""
         self.router.forget(exchange)
-        self._let_in()
+        self._wake_waiters()
 
-    async def turn(self, calls: int, deadline: Deadline) -> None:
+    async def wait_for_turn(self, calls: int, deadline: Deadline) -> None:
         """Wait behind the tasks that came before, until the bus accepts so many more calls from us; then `send`."""
         wakeup = Wakeup(self._loop)
         self._queue.append((wakeup, calls))
@@ -103,11 +111,11 @@ class AsyncBus(Bus):
                 self._queue.remove((wakeup, calls))
             else:  # this task was let in, and no longer wants to be
                 self._expected -= calls
-            self._let_in()
+            self._wake_waiters()
             raise
         self._expected -= calls
 
-    def _let_in(self) -> None:
+    def _wake_waiters(self) -> None:
         """Wake the tasks at the head of the queue whose calls have room; all of them once the connection is closed."""
         while self._queue and (self.closed or self._has_room(self._queue[0][1])):
             wakeup, calls = self._queue.popleft()
@@ -117,12 +125,12 @@ class AsyncBus(Bus):
     def _has_room(self, calls: int) -> bool:
         return self.router.has_room(self._expected + calls)
 
-    async def hear(self, subscription: Subscription, deadline: Deadline) -> Received:
+    async def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         while not subscription.ready:
             if self.inherited:
-                raise left_to_parent()
+                raise make_forked_error()
             if self.closed:
-                raise gone()
+                raise make_disconnected_error()
             arrived = Wakeup(self._loop)
             subscription.on_message = arrived.wake
             await arrived.wait(deadline, NO_ANSWER)
@@ -138,7 +146,7 @@ class AsyncBus(Bus):
         self._on_loop(partial(self.router.end, subscription))
 
     def close(self) -> None:
-        self._on_loop(partial(self._end, closed()))
+        self._on_loop(partial(self._end, make_closed_error()))
 
     def _on_loop(self, act: Callable[[], None]) -> None:
         """Do it now if the loop does not run, or runs this; else in its next turn: another thread must not."""
@@ -157,7 +165,7 @@ class AsyncBus(Bus):
         except BlockingIOError:
             sent = 0
         except OSError:
-            self._end(gone())
+            self._end(make_disconnected_error())
             return
         if sent < len(data):
             self._unsent += data[sent:]
@@ -169,13 +177,13 @@ class AsyncBus(Bus):
         except BlockingIOError:
             return
         except OSError:
-            self._end(gone())
+            self._end(make_disconnected_error())
             return
         if not self._unsent:
             self._loop.remove_writer(self._descriptor)
 
     def _read(self) -> None:
-        if not self.inherited and (error := self.take_in(self._socket)):
+        if not self.inherited and (error := self.receive_from(self._socket)):
             self._end(error)
 
     def _end(self, error: StoreError) -> None:
@@ -188,14 +196,14 @@ class AsyncBus(Bus):
             self._release(self._socket)
         if not self.inherited:  # as in `BlockingBus`
             self.router.fail(error)
-            self._let_in()
+            self._wake_waiters()
 
     def __del__(self) -> None:
         with contextlib.suppress(AttributeError):
             self.close()
 
 
-def _weakly(bus: AsyncBus, method: Callable[[AsyncBus], None]) -> Callable[[], None]:
+def _bind_weakly(bus: AsyncBus, method: Callable[[AsyncBus], None]) -> Callable[[], None]:
     reference = weakref.ref(bus)
 
     def call() -> None:

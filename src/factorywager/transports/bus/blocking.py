@@ -10,11 +10,19 @@ from collections.abc import Callable, Sequence
 
 from ...errors import StoreError
 from ...flow import Deadline, Inside, blocking
-from .connection import NO_ANSWER, Bus, closed, gone, keep, left_to_parent, release
-from .opening import opened
+from .connection import (
+    NO_ANSWER,
+    Bus,
+    keep_socket,
+    make_closed_error,
+    make_disconnected_error,
+    make_forked_error,
+    release_socket,
+)
+from .opening import open_bus_socket
 from .wire.conversation import Exchange, Subscription, ping
 from .wire.message import MethodCall
-from .wire.received import Received
+from .wire.received import IncomingMessage
 
 # poll(2)'s numbers; as constants, because eventlet removes `select.poll` and all that belongs to it
 _READ, _WRITE = 0x001, 0x004
@@ -27,8 +35,8 @@ class BlockingBus(Bus):
 
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock)
-        self._socket = keep(sock)
-        self._release = release  # at the interpreter's exit the module may be gone before this is
+        self._socket = keep_socket(sock)
+        self._release = release_socket  # at the interpreter's exit the module may be gone before this is
         self._writing = threading.Lock()
         self._lock = threading.RLock()  # entered by itself, because entering the condition takes twice as long
         self._state = threading.Condition(self._lock)
@@ -38,16 +46,16 @@ class BlockingBus(Bus):
 
     @classmethod
     def connect(cls, deadline: Deadline) -> BlockingBus:
-        """Connect and authenticate; see `opened`."""
-        return cls(blocking.run(opened(deadline)))
+        """Connect and authenticate; see `open_bus_socket`."""
+        return cls(blocking.run(open_bus_socket(deadline)))
 
     def call(
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
         meanwhile: Callable[[], object] | None = None,
-        arrived: list[Received | None] | None = None,
-    ) -> list[Received]:
+        arrived: list[IncomingMessage | None] | None = None,
+    ) -> list[IncomingMessage]:
         with self._inside.once():
             exchange = self._send(calls, deadline)
             try:
@@ -63,14 +71,14 @@ class BlockingBus(Bus):
     def _send(self, calls: Sequence[MethodCall], deadline: Deadline) -> Exchange:
         """Write the calls as soon as the bus accepts so many more from us."""
         if self.inherited:
-            raise left_to_parent()
+            raise make_forked_error()
         while True:
             writing = self._writing
-            if not writing.acquire(blocking=False) and not writing.acquire(timeout=_patience(deadline)):
+            if not writing.acquire(blocking=False) and not writing.acquire(timeout=_to_lock_timeout(deadline)):
                 raise deadline.error(NO_ANSWER)
             try:
                 if self.closed:
-                    raise gone()
+                    raise make_disconnected_error()
                 if self.router.has_room(len(calls)):
                     data, exchange = self.router.send(calls)
                     try:
@@ -83,9 +91,9 @@ class BlockingBus(Bus):
                 writing.release()
             self._read_until(lambda: self.closed or self.router.has_room(len(calls)), deadline)
 
-    def hear(self, subscription: Subscription, deadline: Deadline) -> Received:
+    def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         if self.inherited:
-            raise left_to_parent()
+            raise make_forked_error()
         with self._inside.once():
             self._read_until(lambda: subscription.ready, deadline)
         return subscription.take()
@@ -120,7 +128,7 @@ class BlockingBus(Bus):
         return self._socket.fileno()
 
     def close(self) -> None:
-        self._end(closed())
+        self._end(make_closed_error())
 
     def _write(self, data: bytes, deadline: Deadline) -> None:
         left: bytes | memoryview = data
@@ -131,16 +139,18 @@ class BlockingBus(Bus):
                     return
                 left = memoryview(left)[sent:]
             except (KeyboardInterrupt, SystemExit):
-                self._end(gone())  # how much was sent is unknown
+                self._end(make_disconnected_error())  # how much was sent is unknown
                 raise
             except BlockingIOError:
                 if not self._wait(_WRITE, deadline):
                     error = deadline.error("the session bus did not accept any data")
-                    self._end(gone())  # half a message is sent: the bus could not understand what follows
+                    self._end(
+                        make_disconnected_error()
+                    )  # half a message is sent: the bus could not understand what follows
                     raise error from None
             except OSError:
-                self._end(gone())
-                raise gone() from None
+                self._end(make_disconnected_error())
+                raise make_disconnected_error() from None
 
     def _read_until(self, done: Callable[[], bool], deadline: Deadline) -> None:
         """Read, or let another thread read, until ``done``; raise when the deadline passes first."""
@@ -153,7 +163,7 @@ class BlockingBus(Bus):
                 self._reading = True  # before the look: see `_end`
                 if self.closed:
                     self._reading = False
-                    raise gone()
+                    raise make_disconnected_error()
             try:
                 self._read(deadline)
             finally:
@@ -176,9 +186,9 @@ class BlockingBus(Bus):
         if not self._wait(_READ, deadline):
             raise deadline.error(NO_ANSWER)
         try:
-            error = self.take_in(self._socket)
+            error = self.receive_from(self._socket)
         except BaseException:
-            self._end(gone())  # Ctrl-C, with a message taken and not passed on
+            self._end(make_disconnected_error())  # Ctrl-C, with a message taken and not passed on
             raise
         if error is not None:
             self._end(error)
@@ -216,7 +226,7 @@ class BlockingBus(Bus):
             self._release(self._socket)
 
 
-def _patience(deadline: Deadline) -> float:
+def _to_lock_timeout(deadline: Deadline) -> float:
     """The time that is left, as `threading.Lock.acquire` takes it."""
     remaining = deadline.remaining()
     return -1 if remaining is None else remaining

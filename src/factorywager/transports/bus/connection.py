@@ -18,29 +18,30 @@ if TYPE_CHECKING:
     import socket
 
     from .wire.message import MethodCall
-    from .wire.received import Received
+    from .wire.received import IncomingMessage
 
 CHUNK = 65536  # bytes asked of the socket at once
-_LOOK_HINT: Final = "try again, or run `fw doctor` to check the store"
+_RETRY_HINT: Final = "try again, or run `fw doctor` to check the store"
 NO_BUS_HINT: Final = (
     "start a session bus with `dbus-run-session -- $SHELL`, or use the vault instead of the keyring "
     "(FACTORYWAGER_STORE=vault)"
 )
 
 
-# Every open socket, so that only `release` closes one.  The collector finalizes the members of a reference cycle in any
-# order, on any thread.  A socket that it closed before its bus would leave its descriptor, which another connection may
+# Every open socket, so that only `release_socket` closes one.  The collector finalizes the members of a reference cycle
+# in any order, on any thread.  A socket that it closed before its bus would leave its descriptor, which another
+# connection may
 # have by then, in the loop's list of what it reads; and the bus would take that connection's reader out of the list.
 _SOCKETS: Final[set[socket.socket]] = set()
 
 
-def keep(sock: socket.socket) -> socket.socket:
-    """Keep a socket open until `release`, even without other references."""
+def keep_socket(sock: socket.socket) -> socket.socket:
+    """Keep a socket open until `release_socket`, even without other references."""
     _SOCKETS.add(sock)
     return sock
 
 
-def release(sock: socket.socket, kept: set[socket.socket] = _SOCKETS) -> None:
+def release_socket(sock: socket.socket, kept: set[socket.socket] = _SOCKETS) -> None:
     """Close a socket; may be called twice.
 
     Args:
@@ -58,23 +59,23 @@ class Bus(ABC):
         self.router = Router()
         self.closed = False
         self._pid = os.getpid()
-        self._user = None if connection is None else peer(connection)
+        self._user = None if connection is None else get_peer_uid(connection)
 
     @property
     def inherited(self) -> bool:
         """Whether this is a forked child's copy, not to be used or closed: the connection is still the parent's."""
         return os.getpid() != self._pid
 
-    def refusal(self) -> StoreError:
+    def make_rejection_error(self) -> StoreError:
         """The error for a bus that closed the connection instead of greeting us.
 
         dbus-daemon does so when it has authenticated a user whom its policy does not allow: all but its owner.
         """
         if sys.platform == "win32":  # it has no session bus
-            return refused()
-        return refused() if self._user in (None, os.geteuid()) else foreign()
+            return make_auth_closed_error()
+        return make_auth_closed_error() if self._user in (None, os.geteuid()) else make_wrong_user_error()
 
-    def take_in(self, connection: socket.socket) -> StoreError | None:
+    def receive_from(self, connection: socket.socket) -> StoreError | None:
         """Pass on what the bus sent; returns the error that ends the connection, if there is one."""
         try:
             data = connection.recv(CHUNK)
@@ -83,7 +84,7 @@ class Bus(ABC):
         except OSError:
             data = b""
         if not data:
-            return gone()
+            return make_disconnected_error()
         try:
             self.router.receive(data)
         except StoreError as error:
@@ -96,7 +97,7 @@ class Bus(ABC):
         calls: Sequence[MethodCall],
         deadline: Deadline,
         meanwhile: Callable[[], object] | None = None,
-        arrived: list[Received | None] | None = None,
+        arrived: list[IncomingMessage | None] | None = None,
     ) -> Any:
         """Send ``calls`` in one piece, call ``meanwhile``, and return the replies, or an awaitable of them.
 
@@ -104,7 +105,7 @@ class Bus(ABC):
         """
 
     @abstractmethod
-    def hear(self, subscription: Subscription, deadline: Deadline) -> Any:
+    def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> Any:
         """The next signal of a subscription, or an awaitable of it."""
 
     def end(self, subscription: Subscription) -> None:
@@ -127,24 +128,24 @@ _ABSENT: Final = (errno.ENOENT, errno.ENOTDIR, errno.ECONNREFUSED)
 _DENIED: Final = (errno.EACCES, errno.EPERM)
 
 
-def graver(before: OSError, error: OSError) -> OSError:
+def choose_connect_error(before: OSError, error: OSError) -> OSError:
     """Choose which of two connection errors to report, preferring one from a bus that exists."""
     return error if before.errno in _ABSENT else before
 
 
-def unreachable(error: OSError) -> StoreError:
+def make_unreachable_error(error: OSError) -> StoreError:
     """The error for a bus that is named and cannot be reached."""
     if error.errno in _ABSENT:
         return UnavailableError(f"cannot connect to the session bus: {_text(error)}", hint=NO_BUS_HINT)
     if error.errno in _DENIED:
-        return foreign()
+        return make_wrong_user_error()
     if error.errno in (errno.ECONNRESET, errno.EPIPE):
-        return refused()
-    hint = CLOSE_FILES if out_of_files(error.errno) else _LOOK_HINT
+        return make_auth_closed_error()
+    hint = CLOSE_FILES if out_of_files(error.errno) else _RETRY_HINT
     return PlatformError(f"cannot connect to the session bus: {_text(error)}", hint=hint, native=error.errno)
 
 
-def peer(connection: socket.socket) -> int | None:
+def get_peer_uid(connection: socket.socket) -> int | None:
     """The user who started the bus; ``None`` if the system does not tell."""
     import socket
     import struct
@@ -162,7 +163,7 @@ def _text(error: OSError) -> str:
     return (error.strerror or str(error) or type(error).__name__).lower()
 
 
-def foreign() -> AccessDeniedError:
+def make_wrong_user_error() -> AccessDeniedError:
     """The error for a bus that belongs to another user: sudo and su keep its address and change the user."""
     return AccessDeniedError(
         "the session bus rejected the current user",
@@ -171,24 +172,24 @@ def foreign() -> AccessDeniedError:
     )
 
 
-def refused() -> UnavailableError:
+def make_auth_closed_error() -> UnavailableError:
     """The error for a bus that ends the connection before it has accepted us; it does so when it has too many."""
-    return UnavailableError.for_now("the session bus closed the connection during authentication", hint=_LOOK_HINT)
+    return UnavailableError.for_now("the session bus closed the connection during authentication", hint=_RETRY_HINT)
 
 
-def gone() -> UnavailableError:
+def make_disconnected_error() -> UnavailableError:
     """The error for a connection that ended while a caller waited."""
     return UnavailableError.for_now(
         "the session bus closed the connection", hint="try again, or run `fw doctor` to check the store"
     )
 
 
-def closed() -> UnavailableError:
+def make_closed_error() -> UnavailableError:
     """The error for a connection that this program itself closed while a caller waited."""
     return UnavailableError.for_now("the connection to the session bus was closed")
 
 
-def left_to_parent() -> UnavailableError:
+def make_forked_error() -> UnavailableError:
     """The error for what began in the parent process and goes on in a forked child: the connection is the parent's."""
     return UnavailableError.for_now(
         "cannot use the parent process's session bus connection after a fork",

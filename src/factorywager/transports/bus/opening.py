@@ -13,15 +13,24 @@ import time
 from collections.abc import Sequence
 
 from ...flow import Deadline, Flow, Request
-from .address import Address, session_bus_addresses
-from .connection import CHUNK, foreign, graver, keep, peer, refused, release, unreachable
+from .address import BusAddress, session_bus_addresses
+from .connection import (
+    CHUNK,
+    choose_connect_error,
+    get_peer_uid,
+    keep_socket,
+    make_auth_closed_error,
+    make_unreachable_error,
+    make_wrong_user_error,
+    release_socket,
+)
 from .wire.message import MethodCall
 
 _BACKLOG_PAUSE = 0.01  # seconds; our choice
-_LONGEST_ANSWER = 8192  # bytes; our choice: the specification has no limit, and its examples have below 100
+_MAX_REPLY = 8192  # bytes; our choice: the specification has no limit, and its examples have below 100
 
 
-def opened(deadline: Deadline) -> Flow[socket.socket]:
+def open_bus_socket(deadline: Deadline) -> Flow[socket.socket]:
     """A socket of the first address that accepts us, authenticated and non-blocking.
 
     Raises:
@@ -35,21 +44,21 @@ def opened(deadline: Deadline) -> Flow[socket.socket]:
         if sys.platform == "win32":  # it has no session bus
             break
         try:
-            sock = keep(socket.socket(socket.AF_UNIX, socket.SOCK_STREAM))
+            sock = keep_socket(socket.socket(socket.AF_UNIX, socket.SOCK_STREAM))
         except OSError as error:  # no descriptor is left
-            raise unreachable(error) from None
+            raise make_unreachable_error(error) from None
         try:
-            yield from _authenticated(sock, address, deadline)
+            yield from _authenticate(sock, address, deadline)
         except TimeoutError:
             raise deadline.error("the session bus did not respond", unsent=True) from None
         except OSError as error:
-            failure = graver(failure, error)
+            failure = choose_connect_error(failure, error)
         else:
             return sock
-    raise unreachable(failure)
+    raise make_unreachable_error(failure)
 
 
-def turns(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCall]]:
+def batch_first_calls(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCall]]:
     """Split a connection's first calls, which start with ``Hello``, into batches to send in order.
 
     Up to 0.1.5, xdg-dbus-proxy (the bus inside a Flatpak) mixes up the replies to calls that arrive before it has
@@ -59,7 +68,7 @@ def turns(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCall]]:
     return [calls[:1], calls[1:]] if contained else [calls]
 
 
-def _authenticated(sock: socket.socket, address: Address, deadline: Deadline) -> Flow[None]:
+def _authenticate(sock: socket.socket, address: BusAddress, deadline: Deadline) -> Flow[None]:
     """Connect a socket and authenticate both sides; whatever goes wrong, the socket is closed.
 
     Raises:
@@ -71,33 +80,33 @@ def _authenticated(sock: socket.socket, address: Address, deadline: Deadline) ->
     try:
         yield _Dial(sock, address.path, deadline)
         # root can read everything of ours in any case; no other user may be given anything
-        if peer(sock) not in (None, os.geteuid(), 0):
+        if get_peer_uid(sock) not in (None, os.geteuid(), 0):
             raise PermissionError(errno.EACCES, "the bus is owned by another user")
         user = str(os.geteuid()).encode().hex().encode()
-        answer = yield from _answer(sock, b"\0AUTH EXTERNAL " + user + b"\r\n", 1, deadline)
+        answer = yield from _send_and_receive(sock, b"\0AUTH EXTERNAL " + user + b"\r\n", 1, deadline)
         if answer.startswith(b"REJECTED"):
             # In a rootless container this user has another number than outside, where the bus looks it up by itself.
-            answer = yield from _answer(sock, b"AUTH EXTERNAL\r\nDATA\r\n", 2, deadline)
+            answer = yield from _send_and_receive(sock, b"AUTH EXTERNAL\r\nDATA\r\n", 2, deadline)
             answer = answer.removeprefix(b"DATA\r\n")
         accepted, _, rest = answer.partition(b"\r\n")
         if not accepted.startswith(b"OK ") or rest:  # REJECTED, and the mechanisms that the bus has instead
-            raise foreign()
+            raise make_wrong_user_error()
         if address.guid and accepted.split()[1:2] != [address.guid.encode()]:
             raise ConnectionRefusedError(errno.ECONNREFUSED, "a different bus is now listening at this address")
         sock.setblocking(False)
         sock.sendall(b"BEGIN\r\n")  # seven bytes, after the bus has read everything before them
     except BaseException:
-        release(sock)
+        release_socket(sock)
         raise
 
 
-def _answer(sock: socket.socket, text: bytes, lines: int, deadline: Deadline) -> Flow[bytes]:
+def _send_and_receive(sock: socket.socket, text: bytes, lines: int, deadline: Deadline) -> Flow[bytes]:
     """Send a text, and receive so many lines."""
     answer = b""
-    while answer.count(b"\n") < lines and len(answer) <= _LONGEST_ANSWER:
+    while answer.count(b"\n") < lines and len(answer) <= _MAX_REPLY:
         received = yield _Exchange(sock, text, deadline)
         if not received:
-            raise refused()
+            raise make_auth_closed_error()
         text, answer = b"", answer + received
     return answer
 

@@ -9,13 +9,13 @@ from ...flow import Deadline, Request
 from .connection import Bus
 from .wire.conversation import Subscription
 from .wire.message import MethodCall
-from .wire.received import Received
+from .wire.received import IncomingMessage
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
 
-class Connect(Request[Bus]):
+class ConnectBus(Request[Bus]):
     """Connect to the session bus and authenticate.
 
     Raises:
@@ -39,7 +39,7 @@ class Connect(Request[Bus]):
         return await AsyncBus.connect(self._deadline)
 
 
-class Call(Request[list[Received]]):
+class BusCall(Request[list[IncomingMessage]]):
     """Send calls together and wait for all their replies, errors among them.
 
     Args:
@@ -55,7 +55,7 @@ class Call(Request[list[Received]]):
         calls: Sequence[MethodCall],
         deadline: Deadline,
         meanwhile: Callable[[], object] | None = None,
-        arrived: list[Received | None] | None = None,
+        arrived: list[IncomingMessage | None] | None = None,
     ) -> None:
         self._arrived = arrived
         self._bus = bus
@@ -63,16 +63,18 @@ class Call(Request[list[Received]]):
         self._deadline = deadline
         self._meanwhile = meanwhile
 
-    def perform(self) -> list[Received]:
-        replies: list[Received] = self._bus.call(self._calls, self._deadline, self._meanwhile, self._arrived)
+    def perform(self) -> list[IncomingMessage]:
+        replies: list[IncomingMessage] = self._bus.call(self._calls, self._deadline, self._meanwhile, self._arrived)
         return replies
 
-    async def perform_async(self) -> list[Received]:
-        replies: list[Received] = await self._bus.call(self._calls, self._deadline, self._meanwhile, self._arrived)
+    async def perform_async(self) -> list[IncomingMessage]:
+        replies: list[IncomingMessage] = await self._bus.call(
+            self._calls, self._deadline, self._meanwhile, self._arrived
+        )
         return replies
 
 
-class Hear(Request[Received]):
+class WaitForSignal(Request[IncomingMessage]):
     """Wait for the next signal of a subscription."""
 
     __slots__ = ("_bus", "_deadline", "_subscription")
@@ -82,16 +84,16 @@ class Hear(Request[Received]):
         self._subscription = subscription
         self._deadline = deadline
 
-    def perform(self) -> Received:
-        signal: Received = self._bus.hear(self._subscription, self._deadline)
+    def perform(self) -> IncomingMessage:
+        signal: IncomingMessage = self._bus.wait_for_signal(self._subscription, self._deadline)
         return signal
 
-    async def perform_async(self) -> Received:
-        signal: Received = await self._bus.hear(self._subscription, self._deadline)
+    async def perform_async(self) -> IncomingMessage:
+        signal: IncomingMessage = await self._bus.wait_for_signal(self._subscription, self._deadline)
         return signal
 
 
-class _World(Request[Any]):  # the type as a string would be compiled: see `model.named_tuple`
+class _CurrentLoop(Request[Any]):  # the type as a string would be compiled: see `model.named_tuple`
     """Returns the running event loop, or ``None`` in the blocking driver. A connection belongs to one of them."""
 
     __slots__ = ()
@@ -105,4 +107,4 @@ class _World(Request[Any]):  # the type as a string would be compiled: see `mode
         return asyncio.get_running_loop()
 
 
-WORLD: Final = _World()
+CURRENT_LOOP: Final = _CurrentLoop()

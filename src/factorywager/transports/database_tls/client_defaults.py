@@ -7,9 +7,9 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from ...errors import ArgumentValueError
-from ..files.reading import read_found
+from ..files.reading import read_regular_file
 
-_LONGEST: Final = 1 << 20  # bytes of an option file
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes of an option file
 # PostgreSQL's manual, "Environment Variables"
 _LIBPQ_VARIABLES: Final = {
     "PGSSLMODE": "sslmode",
@@ -94,7 +94,7 @@ def _find_home(environment: Mapping[str, str]) -> str:
 def _read_groups(path: str, names: Collection[str]) -> Options | None:
     """The options of these groups in an INI file; ``None`` if it has none of them.  A bare name means "true"."""
     try:
-        text = os.fsdecode(read_found(os.path.realpath(path), _LONGEST))
+        text = os.fsdecode(read_regular_file(os.path.realpath(path), _MAX_FILE_SIZE))
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

@@ -20,7 +20,7 @@ from .dialects import Dialect
 from .policy import TlsMode, TlsPolicy
 
 Engine = Literal["postgresql", "mysql", "redis", "amqp"]
-Settings = dict[str, Any]
+TlsSettings = dict[str, Any]
 
 TLS_SCHEMES: Final = ("rediss", "valkeys", "amqps")
 _LIBPQ_MODES: Final = {
@@ -108,7 +108,7 @@ def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, 
         sources = read_libpq_defaults(dict(options).get("service"), environment)
     elif engine == "mysql":
         sources = read_mysql_defaults(environment)
-    defaults: Settings = {}
+    defaults: TlsSettings = {}
     for source, pairs in sources:
         defaults |= _parse_options(Dialect(engine, "url"), pairs, source)
     syntax: Syntax = next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url")
@@ -138,8 +138,8 @@ def split_options(url: SplitResult) -> list[tuple[str, str]]:
     return [(unquote(name), unquote(value)) for name, _, value in pairs]
 
 
-def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source: str) -> Settings:
-    settings: Settings = {}
+def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source: str) -> TlsSettings:
+    settings: TlsSettings = {}
     for name, text in options:
         if not is_tls_option(name):
             continue
@@ -233,7 +233,7 @@ def _parse_auth_methods(text: str) -> frozenset[str]:
     raise ValueError(f"a list of: {', '.join(sorted(_AUTH_METHODS))}")
 
 
-def _choose_mode(engine: str, settings: Settings, *, ca_implies_tls: bool = True) -> TlsMode:
+def _choose_mode(engine: str, settings: TlsSettings, *, ca_implies_tls: bool = True) -> TlsMode:
     verified = TlsMode.VERIFY_CA if settings.get("verify_host") is False else TlsMode.VERIFY_FULL
     if "mode" in settings:
         mode: TlsMode = settings["mode"]
@@ -254,7 +254,7 @@ def _choose_mode(engine: str, settings: Settings, *, ca_implies_tls: bool = True
     return mode
 
 
-def _build_policy(dialect: Dialect, settings: Settings) -> TlsPolicy:
+def _build_policy(dialect: Dialect, settings: TlsSettings) -> TlsPolicy:
     engine = dialect.engine
     # libpq's default CA file is used if there is TLS, and does not require it.
     mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")

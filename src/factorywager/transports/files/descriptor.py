@@ -22,7 +22,7 @@ from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
 
 # What the program was doing with the file; it becomes a part of the message.
-Act: TypeAlias = Literal["read", "write to", "replace", "remove", "use"]
+FileAction: TypeAlias = Literal["read", "write to", "replace", "remove", "use"]
 
 _FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _DENIED: Final = (errno.EACCES, errno.EPERM)
@@ -34,7 +34,7 @@ BLOCKED_BY_MACOS: Final = (
 IN_CLOUD: Final = "only in the cloud, and was not downloaded"
 
 
-class Failures(NamedTuple):
+class FileErrors(NamedTuple):
     """Turns an ``OSError`` into an error of this project, which names the file and has a hint.
 
     Attributes:
@@ -45,7 +45,7 @@ class Failures(NamedTuple):
     store: str | None = None
     hints: Mapping[type[StoreError], str] = {}
 
-    def of(self, error: OSError, path: str, act: Act, *, follows: bool = True) -> StoreError:
+    def translate(self, error: OSError, path: str, act: FileAction, *, follows: bool = True) -> StoreError:
         """The error to raise instead of ``error``.
 
         Args:
@@ -57,7 +57,7 @@ class Failures(NamedTuple):
         if number == errno.EROFS:
             return self.make(AccessDeniedError, f"{path} is on a read-only file system")
         if number in _DENIED:
-            return self._of_another(path, act) or self.make(
+            return self._explain_other_owner(path, act) or self.make(
                 AccessDeniedError, f"permission denied: cannot {act} {path}"
             )
         if number == errno.ELOOP and not follows:
@@ -70,7 +70,7 @@ class Failures(NamedTuple):
             failure.hint = CLOSE_FILES
         return failure
 
-    def _of_another(self, path: str, act: Act) -> StoreError | None:
+    def _explain_other_owner(self, path: str, act: FileAction) -> StoreError | None:
         """The error for a file of this program's own that another user owns, as after root has restored a backup."""
         if sys.platform == "win32":
             from .windows_private import diagnose_lockout
@@ -101,10 +101,10 @@ _TEXTS: Final = {
     errno.ENXIO: "cannot open a socket or a missing device",
 }
 
-PLAIN: Final = Failures()
+PLAIN: Final = FileErrors()
 
 
-def reason(error: OSError) -> str:
+def describe_skip_reason(error: OSError) -> str:
     """The reason why a file that a search came upon is not searched: a clause, without the path."""
     if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE):
         return "vanished during the scan"
@@ -172,22 +172,22 @@ def _flags(*names: str) -> int:
 
 # BINARY: without it Windows ends a file at a control-Z and rewrites its line ends.
 # NONBLOCK: open(2) of a named pipe would wait until another program writes to it.
-_EVERY: Final = _flags("O_CLOEXEC", "O_NOCTTY", "O_BINARY")
-READ: Final = os.O_RDONLY | _EVERY | _flags("O_NONBLOCK")
+_COMMON_FLAGS: Final = _flags("O_CLOEXEC", "O_NOCTTY", "O_BINARY")
+READ: Final = os.O_RDONLY | _COMMON_FLAGS | _flags("O_NONBLOCK")
 READ_NO_LINK: Final = READ | _flags("O_NOFOLLOW")
-CREATE: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | _EVERY | _flags("O_NOFOLLOW")
-APPEND: Final = os.O_WRONLY | os.O_APPEND | _EVERY
-LOCK: Final = os.O_RDWR | os.O_CREAT | _EVERY | _flags("O_NOFOLLOW")
-TERMINAL: Final = os.O_RDWR | _EVERY
+CREATE: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | _COMMON_FLAGS | _flags("O_NOFOLLOW")
+APPEND: Final = os.O_WRONLY | os.O_APPEND | _COMMON_FLAGS
+LOCK: Final = os.O_RDWR | os.O_CREAT | _COMMON_FLAGS | _flags("O_NOFOLLOW")
+TERMINAL: Final = os.O_RDWR | _COMMON_FLAGS
 WRITING: Final = os.O_WRONLY | os.O_RDWR  # one of them is in the flags of each descriptor that can be written to
 
 BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"  # of UTF-8
 
-_LONGEST_WAIT: Final = 1.0  # seconds; Python handles a signal that comes just before a wait only after it
+_MAX_WAIT: Final = 1.0  # seconds; Python handles a signal that comes just before a wait only after it
 _SELECTABLE: Final = 1024  # select(2) refuses descriptors from there on (FD_SETSIZE)
 
 
-def written(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
+def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
     """Return the span of the value in a file or pipe, without a byte-order mark and one trailing newline.
 
     PowerShell and Notepad write the line end of Windows on every system, and Notepad a byte-order mark before the text.
@@ -203,7 +203,7 @@ def written(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
     return begin, max(size - len(ending), begin)
 
 
-def as_written(value: bytes) -> bytes:
+def add_line_ending(value: bytes) -> bytes:
     """Add a newline to a value, such that `find_value_span` recovers the value exactly.
 
     .. versionadded:: 1.4
@@ -294,19 +294,19 @@ def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | No
     """
     if sys.platform == "win32":
         return make_reader(descriptor)(into, deadline)
-    return os.readv(descriptor, [into]) if readable([descriptor], deadline) else None
+    return os.readv(descriptor, [into]) if wait_readable([descriptor], deadline) else None
 
 
-def readable(descriptors: list[int], deadline: Deadline) -> list[int]:
+def wait_readable(descriptors: list[int], deadline: Deadline) -> list[int]:
     """The descriptors that a read does not wait for; none if the deadline passes first.  Not on Windows."""
     while True:
         remaining = deadline.remaining()
-        ready = poller(descriptors)(_LONGEST_WAIT if remaining is None else min(remaining, _LONGEST_WAIT))
-        if ready or (remaining is not None and remaining <= _LONGEST_WAIT):
+        ready = make_poller(descriptors)(_MAX_WAIT if remaining is None else min(remaining, _MAX_WAIT))
+        if ready or (remaining is not None and remaining <= _MAX_WAIT):
             return ready
 
 
-def poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
+def make_poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     """Return a function that waits up to a timeout and returns the descriptors that are readable."""
     import select
 
@@ -319,7 +319,7 @@ def poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     return lambda seconds: [each for each, _ in poll.poll(None if seconds is None else seconds * 1000)]
 
 
-def fill_standard(number: int, path: str = os.devnull) -> None:
+def fill_standard_descriptor(number: int, path: str = os.devnull) -> None:
     """Open a device as standard descriptor ``number``, which must be the lowest one that is free.
 
     The wrong way round for input and output, so that using them still fails.
@@ -338,7 +338,7 @@ def read_from(path: str, number: int) -> None:
     os.close(opened)
 
 
-def silence(*numbers: int) -> None:
+def redirect_to_null(*numbers: int) -> None:
     """Put the null device in the place of these descriptors: this process holds nothing of its caller's there.
 
     Raises:

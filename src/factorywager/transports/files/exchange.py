@@ -19,8 +19,8 @@ from ...errors import ConflictError, NotFoundError
 from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
 from .descriptor import CREATE, flush_file
-from .private import denial, discard, write_all
-from .reading import FileKind, read_named
+from .private import discard, get_denial_errno, write_all
+from .reading import FileKind, read_user_file
 
 if sys.platform == "win32":
     from . import windows
@@ -30,13 +30,13 @@ _AT_FDCWD: Final = -100
 _RENAME_NOREPLACE, _RENAME_EXCHANGE = 1, 2
 
 # What a file system answers that lacks a call: FAT, a folder shared with VirtualBox, many that a program provides.
-_LACKING: Final = (errno.EINVAL, errno.ENOSYS, errno.ENOTSUP)
+_UNSUPPORTED: Final = (errno.EINVAL, errno.ENOSYS, errno.ENOTSUP)
 
 _ACCESS_LIST: Final = "system.posix_acl_access"  # acl(5)
 
-_PATIENCE: Final = 10.0  # seconds for reading a regular file
+_READ_TIMEOUT: Final = 10.0  # seconds for reading a regular file
 
-Match: TypeAlias = Callable[[bytes], bool]
+ContentMatcher: TypeAlias = Callable[[bytes], bool]
 
 
 class Permissions(NamedTuple):
@@ -73,7 +73,7 @@ class FileDraft(NamedTuple):
         try:
             descriptor = os.open(self.at, CREATE, 0o600)
         except OSError as error:
-            raise self._failed(error) from None
+            raise self._translate_error(error) from None
         try:
             try:
                 write_all(descriptor, data)
@@ -89,7 +89,7 @@ class FileDraft(NamedTuple):
         except BaseException as error:  # Ctrl-C too
             self.remove()
             if isinstance(error, OSError):
-                raise self._failed(error) from None
+                raise self._translate_error(error) from None
             raise
 
     def swap(self, expected: bytes) -> None:
@@ -100,31 +100,31 @@ class FileDraft(NamedTuple):
         """
         try:
             if not _exchange(self.at, self.path):
-                self._look_and_replace(expected)
+                self._compare_and_replace(expected)
                 sync_directory(os.path.dirname(self.path))
                 return
         except FileNotFoundError:
             self.remove()
-            raise self._changed() from None
+            raise self._make_conflict_error() from None
         except OSError as error:
             self.remove()
-            raise self._failed(error) from None
+            raise self._translate_error(error) from None
         # From here on the draft's name may hold the only copy of another program's work.
         try:
             if os.path.islink(self.at) or self._read(self.at) != expected:  # a link leads to a file that is not ours
                 _exchange(self.at, self.path)
                 self.remove()
-                raise self._changed()
+                raise self._make_conflict_error()
             os.unlink(self.at)
             sync_directory(os.path.dirname(self.path))
         except OSError as error:
-            raise self._failed(error) from None
+            raise self._translate_error(error) from None
 
-    def _look_and_replace(self, expected: bytes) -> None:
+    def _compare_and_replace(self, expected: bytes) -> None:
         """Without an exchange: a change between this look and the rename, within microseconds, is lost."""
         if os.path.islink(self.path) or self._read(self.path) != expected:
             self.remove()
-            raise self._changed()
+            raise self._make_conflict_error()
         replace(self.at, self.path)
 
     def place(self) -> None:
@@ -134,16 +134,16 @@ class FileDraft(NamedTuple):
             ConflictError: there is one by now.
         """
         try:
-            appear(self.at, self.path)
+            rename_no_replace(self.at, self.path)
             sync_directory(os.path.dirname(self.path))
         except FileExistsError:
             self.remove()
-            raise self._changed() from None
+            raise self._make_conflict_error() from None
         except OSError as error:
             self.remove()
-            raise self._failed(error) from None
+            raise self._translate_error(error) from None
 
-    def settle(self, source: Match, target: Match) -> None:
+    def recover(self, source: ContentMatcher, target: ContentMatcher) -> None:
         """Clean up after a process that was killed while it put this draft in the file's place.
 
         Args:
@@ -152,30 +152,30 @@ class FileDraft(NamedTuple):
         Raises:
             ConflictError: another program changed the file meanwhile, and which version it wants cannot be known.
         """
-        waiting = self._read(self.at)
-        if waiting is None:
+        draft_data = self._read(self.at)
+        if draft_data is None:
             return
-        if self._is_strangers(waiting, self._read(self.path), source, target):
+        if self._holds_foreign_version(draft_data, self._read(self.path), source, target):
             _exchange(self.at, self.path)
         self.remove()
 
-    def prospect(self, source: Match, target: Match) -> bytes | None:
-        """The contents that `settle` would leave at ``path``; ``None`` for no file.  Changes nothing.
+    def preview_recovery(self, source: ContentMatcher, target: ContentMatcher) -> bytes | None:
+        """The contents that `recover` would leave at ``path``; ``None`` for no file.  Changes nothing.
 
         Raises:
-            ConflictError: as `settle`.
+            ConflictError: as `recover`.
         """
-        waiting, standing = self._read(self.at), self._read(self.path)
-        if waiting is not None and self._is_strangers(waiting, standing, source, target):
-            return waiting
-        return standing
+        draft_data, file_data = self._read(self.at), self._read(self.path)
+        if draft_data is not None and self._holds_foreign_version(draft_data, file_data, source, target):
+            return draft_data
+        return file_data
 
-    def waits(self, target: Match) -> bool:
+    def is_pending(self, target: ContentMatcher) -> bool:
         """Whether the draft is still there as it was written, so that it was never put in the file's place."""
-        waiting = self._read(self.at)
-        return waiting is not None and target(waiting)
+        draft_data = self._read(self.at)
+        return draft_data is not None and target(draft_data)
 
-    def rehearse(self, data: bytes) -> None:
+    def check_writable(self, data: bytes) -> None:
         """For a dry run: raise the errors that `write` and `swap` would, and leave nothing behind.
 
         Raises:
@@ -186,7 +186,7 @@ class FileDraft(NamedTuple):
         directory = os.path.dirname(self.path)
         try:
             if not os.access(directory, os.W_OK | os.X_OK, effective_ids=os.access in os.supports_effective_ids):
-                denied = denial(directory)
+                denied = get_denial_errno(directory)
                 raise OSError(denied, os.strerror(denied), directory)
             try:
                 descriptor = os.open(directory, os.O_RDWR | os.O_CLOEXEC | getattr(os, "O_TMPFILE", 0), 0o600)
@@ -200,17 +200,21 @@ class FileDraft(NamedTuple):
             finally:
                 os.close(descriptor)
         except OSError as error:
-            raise self._failed(error) from None
+            raise self._translate_error(error) from None
 
-    def _is_strangers(self, waiting: bytes, standing: bytes | None, source: Match, target: Match) -> bool:
+    def _holds_foreign_version(
+        self, draft_data: bytes, file_data: bytes | None, source: ContentMatcher, target: ContentMatcher
+    ) -> bool:
         """Whether a process was killed between the exchange and the look, and what came out is another program's.
 
         Raises:
-            ConflictError: see `settle`.
+            ConflictError: see `recover`.
         """
-        if standing is not None and target(standing) and not source(waiting) and not target(waiting):
+        if file_data is not None and target(file_data) and not source(draft_data) and not target(draft_data):
             return True
-        if standing is None or not (source(standing) or target(standing) or source(waiting) or target(waiting)):
+        if file_data is None or not (
+            source(file_data) or target(file_data) or source(draft_data) or target(draft_data)
+        ):
             raise ConflictError(
                 f"{self.path} was modified after an earlier fw command was interrupted while replacing it",
                 hint=f"copy anything you still need from {self.at}, then delete that file",
@@ -218,7 +222,7 @@ class FileDraft(NamedTuple):
         return False
 
     def remove(self) -> None:
-        """Remove the draft if it is there and can be removed; `settle` tries again."""
+        """Remove the draft if it is there and can be removed; `recover` tries again."""
         with suppress(OSError):
             if sys.platform == "win32":
                 windows.remove(self.at)
@@ -226,23 +230,23 @@ class FileDraft(NamedTuple):
                 os.unlink(self.at)
 
     def _read(self, path: str) -> bytes | None:
-        return read_if_there(path, self.kind)
+        return read_if_exists(path, self.kind)
 
-    def _changed(self) -> ConflictError:
+    def _make_conflict_error(self) -> ConflictError:
         return ConflictError(
             f"{self.path} was modified by another process, so it was not overwritten",
             hint=self.kind.failures.hints.get(ConflictError),
         )
 
-    def _failed(self, error: OSError) -> Exception:
+    def _translate_error(self, error: OSError) -> Exception:
         # an error of ours that is an OSError too (DeadlineError) needs no translation
-        return error if error.errno is None else self.kind.failures.of(error, self.path, "replace")
+        return error if error.errno is None else self.kind.failures.translate(error, self.path, "replace")
 
 
-def read_if_there(path: str, kind: FileKind) -> bytes | None:
+def read_if_exists(path: str, kind: FileKind) -> bytes | None:
     """The file's bytes; ``None`` if there is no such file."""
     try:
-        return read_named(path, kind, Deadline(_PATIENCE)).raw
+        return read_user_file(path, kind, Deadline(_READ_TIMEOUT)).raw
     except NotFoundError:
         return None
 
@@ -262,7 +266,7 @@ def replace(at: str, path: str) -> None:
         os.replace(at, path)
 
 
-def appear(at: str, path: str) -> None:
+def rename_no_replace(at: str, path: str) -> None:
     """Rename ``at`` to ``path`` unless there is such a file.
 
     Raises:
@@ -275,7 +279,7 @@ def appear(at: str, path: str) -> None:
     try:
         os.link(at, path)  # unlike rename(2) it replaces nothing
     except OSError as error:
-        if error.errno not in (*_LACKING, errno.EPERM):
+        if error.errno not in (*_UNSUPPORTED, errno.EPERM):
             raise
         if not _rename(at, path, _RENAME_NOREPLACE):  # exFAT on macOS: an empty file holds the name for a moment
             os.close(os.open(path, CREATE, 0o600))
@@ -298,7 +302,7 @@ def sync_directory(path: str) -> None:
     try:
         flush_file(descriptor)
     except OSError as error:
-        if error.errno not in _LACKING:
+        if error.errno not in _UNSUPPORTED:
             raise
     finally:
         os.close(descriptor)
@@ -320,7 +324,7 @@ def _rename(first: str, second: str, how: int) -> bool:
     if renameat2(_AT_FDCWD, os.fsencode(first), _AT_FDCWD, os.fsencode(second), how) == 0:
         return True
     number = ctypes.get_errno()
-    if number in _LACKING:
+    if number in _UNSUPPORTED:
         return False
     raise OSError(number, os.strerror(number), second)
 
@@ -333,23 +337,23 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
     if sys.platform == "win32":
         return
     if mode is not None:
-        allowed = mode if within is None else mode & _narrowed(descriptor, within)
+        allowed = mode if within is None else mode & _restrict_ownership(descriptor, within)
         os.fchmod(descriptor, allowed)
         return
     like, own = os.stat(path), os.fstat(descriptor)
     present = stat.S_IMODE(like.st_mode)
     allowed = present
     if within is None:
-        _give(descriptor, own, like.st_uid, like.st_gid, present)
+        _set_owner(descriptor, own, like.st_uid, like.st_gid, present)
     else:
-        allowed &= _narrowed(descriptor, within, like)
+        allowed &= _restrict_ownership(descriptor, within, like)
     os.fchmod(descriptor, allowed)
     if sys.platform != "linux":
         return
     try:
         names = os.listxattr(path)
     except OSError as error:
-        if error.errno not in _LACKING:
+        if error.errno not in _UNSUPPORTED:
             raise
         return
     for name in names:
@@ -364,7 +368,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
                 raise
 
 
-def _narrowed(descriptor: int, within: Permissions, like: os.stat_result | None = None) -> int:
+def _restrict_ownership(descriptor: int, within: Permissions, like: os.stat_result | None = None) -> int:
     """Give a draft the owner and the group of before; returns the permissions that it may have.
 
     Where they cannot be given, only the owner may use it.
@@ -374,13 +378,13 @@ def _narrowed(descriptor: int, within: Permissions, like: os.stat_result | None 
     uid = present.st_uid if within.uid is None else within.uid
     gid = present.st_gid if within.gid is None else within.gid
     try:
-        _give(descriptor, own, uid, gid, within.mode)
+        _set_owner(descriptor, own, uid, gid, within.mode)
     except PermissionError:
         return within.mode & 0o700
     return within.mode
 
 
-def _give(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -> None:
+def _set_owner(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -> None:
     """Give a draft an owner and a group.
 
     Users can give a file only to their own groups, which matters only if the group has rights of its own.  The

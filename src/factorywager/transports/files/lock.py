@@ -8,15 +8,15 @@ import sys
 from typing import Final
 
 from ...flow import Deadline, Flow, Pause, Work, forks
-from ...flow.late import share
-from ...flow.undivided import undivided
-from .descriptor import LOCK, PLAIN, READ_NO_LINK, Failures
+from ...flow.late import get_abandoned_calls
+from ...flow.undivided import fork_guard
+from .descriptor import LOCK, PLAIN, READ_NO_LINK, FileErrors
 
 _PAUSE: Final = 0.02  # seconds between two tries: flock(2) cannot wait with a limit
 
 
 def acquire(
-    path: str, deadline: Deadline, *, busy: str, hint: str, failures: Failures = PLAIN, makes: bool = True
+    path: str, deadline: Deadline, *, busy: str, hint: str, failures: FileErrors = PLAIN, makes: bool = True
 ) -> Flow[FileLock]:
     """The lock, held until it is closed.
 
@@ -32,14 +32,14 @@ def acquire(
     """
     held: FileLock = yield Work(lambda: FileLock(path, failures, makes=makes), deadline)
     try:
-        while not held.obtain():
+        while not held.try_acquire():
             if deadline.passed:
                 raise deadline.error(busy, hint=hint, unsent=True)
             yield Pause(_PAUSE)
     except BaseException:
         held.close()
         raise
-    share()  # `once_ended` is for who closes it
+    get_abandoned_calls()  # `run_after_abandoned_calls` is for who closes it
     return held
 
 
@@ -50,14 +50,14 @@ class FileLock:
     the lock would last as long as the child.
     """
 
-    def __init__(self, path: str, failures: Failures = PLAIN, *, makes: bool = True) -> None:
+    def __init__(self, path: str, failures: FileErrors = PLAIN, *, makes: bool = True) -> None:
         self._path = path
         self._failures = failures
-        with undivided:
+        with fork_guard:
             self._descriptor = _open(path, failures, LOCK if makes else READ_NO_LINK)
             forks.reset_in_child(self)
 
-    def obtain(self) -> bool:
+    def try_acquire(self) -> bool:
         """Try once; ``False`` if another process holds it.
 
         Raises:
@@ -75,7 +75,7 @@ class FileLock:
         except OSError as error:
             if error.errno in (errno.EAGAIN, errno.EACCES, errno.EDEADLK):
                 return False
-            raise self._failures.of(error, self._path, "use") from None
+            raise self._failures.translate(error, self._path, "use") from None
         return True
 
     def fileno(self) -> int:
@@ -83,7 +83,7 @@ class FileLock:
         return self._descriptor
 
     @property
-    def counts(self) -> bool:
+    def is_current(self) -> bool:
         """Whether the file is still there under its name: else another one is locked by now."""
         try:
             return os.path.samestat(os.fstat(self._descriptor), os.stat(self._path))  # 5 ms at start-up
@@ -106,11 +106,11 @@ class FileLock:
 
                 fcntl.flock(self._descriptor, fcntl.LOCK_UN)
         except OSError as error:
-            raise self._failures.of(error, self._path, "use") from None
+            raise self._failures.translate(error, self._path, "use") from None
 
     def close(self) -> None:
         """Release the lock.  Safe to call twice, and in a forked child, which does not hold it."""
-        with undivided:
+        with fork_guard:
             descriptor, self._descriptor = self._descriptor, -1
             if descriptor >= 0:
                 os.close(descriptor)
@@ -119,8 +119,8 @@ class FileLock:
         self.close()  # of this copy of the descriptor; the parent's keeps the lock
 
 
-def _open(path: str, failures: Failures, flags: int) -> int:
+def _open(path: str, failures: FileErrors, flags: int) -> int:
     try:
         return os.open(path, flags, 0o600)
     except OSError as error:
-        raise failures.of(error, path, "write to", follows=False) from None
+        raise failures.translate(error, path, "write to", follows=False) from None

@@ -10,28 +10,28 @@ from contextlib import suppress
 from time import sleep
 
 from ...errors import AccessDeniedError, FactoryWagerError
-from .descriptor import CREATE, PLAIN, READ_NO_LINK, Failures, flush_file, read_now
+from .descriptor import CREATE, PLAIN, READ_NO_LINK, FileErrors, flush_file, read_now
 
 _TRIES, _PAUSE = 20, 0.01  # seconds
 
 
-def make_directory(path: str, failures: Failures = PLAIN) -> None:
+def make_directory(path: str, failures: FileErrors = PLAIN) -> None:
     """Make a directory, and those above it, unless it is there; check that it is private.
 
     Raises:
         AccessDeniedError: it cannot be made, or others may use it.
         PlatformError, StorageFullError: it cannot be made.
     """
-    _check_caller(path, failures)
+    _check_sudo_caller(path, failures)
     try:
         _make(path)
         found = os.stat(path)
     except OSError as error:
-        raise failures.of(error, path, "use") from None
+        raise failures.translate(error, path, "use") from None
     check_status(found, path, failures)
 
 
-def _check_caller(path: str, failures: Failures) -> None:
+def _check_sudo_caller(path: str, failures: FileErrors) -> None:
     """Have root make nothing in the home of sudo's caller, who could not use it: macOS and ``sudo -E`` leave HOME.
 
     Raises:
@@ -72,7 +72,7 @@ def _make(path: str, *, again: bool = False) -> None:
             raise
 
 
-def rehearse_directory(path: str, failures: Failures = PLAIN, *, exists: bool = False) -> None:
+def check_can_make_directory(path: str, failures: FileErrors = PLAIN, *, exists: bool = False) -> None:
     """Raise what `make_directory`, and making a file in it, would raise, as far as that can be known beforehand.
 
     Args:
@@ -92,13 +92,13 @@ def rehearse_directory(path: str, failures: Failures = PLAIN, *, exists: bool = 
         if not stat.S_ISDIR(found.st_mode):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
     except OSError as error:
-        raise failures.of(error, path, "use") from None
+        raise failures.translate(error, path, "use") from None
     if not exists:
         check_status(found, path, failures)
     check_writable(path, failures)
 
 
-def check_writable(path: str, failures: Failures = PLAIN) -> None:
+def check_writable(path: str, failures: FileErrors = PLAIN) -> None:
     """Raise what writing to a file, or making one in a directory, would raise for want of permission.
 
     Raises:
@@ -106,12 +106,12 @@ def check_writable(path: str, failures: Failures = PLAIN) -> None:
         NotFoundError: there is no such file.
     """
     try:
-        demand_writable(path)
+        require_write_access(path)
     except OSError as error:
-        raise failures.of(error, path, "use") from None
+        raise failures.translate(error, path, "use") from None
 
 
-def demand_writable(path: str) -> None:
+def require_write_access(path: str) -> None:
     """Do as `check_writable`, with the system's own errors.
 
     Raises:
@@ -121,11 +121,11 @@ def demand_writable(path: str) -> None:
     if os.name == "nt":
         return  # access(2) knows nothing of access lists there
     if not os.access(path, needed, effective_ids=os.access in os.supports_effective_ids):
-        denied = denial(path)
+        denied = get_denial_errno(path)
         raise OSError(denied, os.strerror(denied))
 
 
-def denial(path: str) -> int:
+def get_denial_errno(path: str) -> int:
     """Why a path cannot be written: its file system (EROFS), or its permissions (EACCES)."""
     if sys.platform == "win32":
         return errno.EACCES
@@ -135,20 +135,20 @@ def denial(path: str) -> int:
         return errno.EACCES
 
 
-def make_public_directory(path: str, failures: Failures = PLAIN) -> None:
+def make_public_directory(path: str, failures: FileErrors = PLAIN) -> None:
     """Make a directory, and those above it, with the user's usual mode, unless it is there.
 
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: it cannot be made.
     """
-    _check_caller(path, failures)
+    _check_sudo_caller(path, failures)
     try:
         os.makedirs(path, exist_ok=True)
     except OSError as error:
-        raise failures.of(error, path, "write to") from None
+        raise failures.translate(error, path, "write to") from None
 
 
-def create_private(path: str, data: bytes | memoryview, failures: Failures = PLAIN) -> None:
+def create_private(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> None:
     """Write a new private file and sync it.
 
     Raises:
@@ -161,7 +161,7 @@ def create_private(path: str, data: bytes | memoryview, failures: Failures = PLA
     except FileExistsError:
         raise
     except OSError as error:
-        raise failures.of(error, path, "use") from None
+        raise failures.translate(error, path, "use") from None
     try:
         write_all(descriptor, data)
         flush_file(descriptor)
@@ -169,23 +169,23 @@ def create_private(path: str, data: bytes | memoryview, failures: Failures = PLA
         os.close(descriptor)  # before it is removed: Windows keeps a file that is open
         discard(path)
         if isinstance(error, OSError):
-            raise failures.of(error, path, "use") from None
+            raise failures.translate(error, path, "use") from None
         raise
     os.close(descriptor)
 
 
-def create_whole(path: str, data: bytes | memoryview, failures: Failures = PLAIN) -> bool:
+def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> bool:
     """Create a private file atomically, so that other programs never see it half-written.
 
     Returns:
         ``False``, with nothing changed, if there is such a file.
     """
-    from .exchange import appear, sync_directory
+    from .exchange import rename_no_replace, sync_directory
 
     draft = f"{path}.{os.urandom(8).hex()}"
     try:
         create_private(draft, data, failures)
-        appear(draft, path)
+        rename_no_replace(draft, path)
         sync_directory(os.path.dirname(path))
     except FileExistsError:
         discard(draft)
@@ -193,7 +193,7 @@ def create_whole(path: str, data: bytes | memoryview, failures: Failures = PLAIN
     except BaseException as error:  # Ctrl-C too
         discard(draft)
         if isinstance(error, OSError):
-            raise failures.of(error, path, "use") from None
+            raise failures.translate(error, path, "use") from None
         raise
     return True
 
@@ -209,7 +209,7 @@ def _open_to_read(path: str) -> int:
     return os.open(path, READ_NO_LINK)
 
 
-def read_private(path: str, into: memoryview, failures: Failures = PLAIN) -> os.stat_result | None:
+def read_private(path: str, into: memoryview, failures: FileErrors = PLAIN) -> os.stat_result | None:
     """Read a private file's first bytes into memory of the caller's; ``None`` if there is no such file.
 
     Returns:
@@ -224,7 +224,7 @@ def read_private(path: str, into: memoryview, failures: Failures = PLAIN) -> os.
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise failures.of(error, path, "use", follows=False) from None
+        raise failures.translate(error, path, "use", follows=False) from None
     try:
         found = os.fstat(descriptor)
         _check_regular(found)  # first: no hint may be to change the mode of a device
@@ -236,12 +236,12 @@ def read_private(path: str, into: memoryview, failures: Failures = PLAIN) -> os.
             raise OSError(errno.EIO, "the file changed while it was being read")
         return found
     except OSError as error:
-        raise failures.of(error, path, "use", follows=False) from None
+        raise failures.translate(error, path, "use", follows=False) from None
     finally:
         os.close(descriptor)
 
 
-def check_private(path: str, failures: Failures = PLAIN) -> None:
+def check_private(path: str, failures: FileErrors = PLAIN) -> None:
     """Refuse a file that others may use.
 
     Raises:
@@ -254,13 +254,13 @@ def check_private(path: str, failures: Failures = PLAIN) -> None:
     except FileNotFoundError:
         raise
     except OSError as error:
-        raise failures.of(error, path, "use", follows=False) from None
+        raise failures.translate(error, path, "use", follows=False) from None
     if stat.S_ISLNK(found.st_mode):
-        raise failures.of(OSError(errno.ELOOP, ""), path, "use", follows=False)
+        raise failures.translate(OSError(errno.ELOOP, ""), path, "use", follows=False)
     try:
         _check_regular(found)
     except OSError as error:
-        raise failures.of(error, path, "use", follows=False) from None
+        raise failures.translate(error, path, "use", follows=False) from None
     check_status(found, path, failures)
 
 
@@ -273,7 +273,7 @@ def _check_regular(found: os.stat_result) -> None:
         raise OSError(errno.EINVAL, "not a regular file")
 
 
-def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -> None:
+def check_status(found: os.stat_result, path: str, failures: FileErrors = PLAIN) -> None:
     """Refuse a file or directory of this status if others may use it.
 
     Raises:
@@ -284,7 +284,7 @@ def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -
     if found.st_uid != os.geteuid():
         raise AccessDeniedError(
             f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
-            hint=_advice(found.st_uid, os.geteuid(), path),
+            hint=_format_owner_hint(found.st_uid, os.geteuid(), path),
             store=failures.store,
         )
     if found.st_mode & 0o077:
@@ -292,12 +292,12 @@ def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -
 
         raise AccessDeniedError(
             f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
-            hint=advise_chmod(path, _correction(found, path)),
+            hint=advise_chmod(path, _format_chmod_hint(found, path)),
             store=failures.store,
         )
 
 
-def _correction(found: os.stat_result, path: str) -> str:
+def _format_chmod_hint(found: os.stat_result, path: str) -> str:
     """The command that keeps other users out of a file.  All that is in this program's home must be private."""
     from shlex import quote
 
@@ -310,7 +310,7 @@ def _correction(found: os.stat_result, path: str) -> str:
     return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
 
 
-def _advice(owner: int, user: int, path: str) -> str:
+def _format_owner_hint(owner: int, user: int, path: str) -> str:
     """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
     own = "or set FACTORYWAGER_HOME to a directory that you own"
     if user == 0:
@@ -329,7 +329,7 @@ def discard(path: str) -> None:
         os.unlink(path)
 
 
-def remove(path: str, failures: Failures = PLAIN) -> None:
+def remove(path: str, failures: FileErrors = PLAIN) -> None:
     """Remove a file unless it is gone already.
 
     Raises:
@@ -340,7 +340,7 @@ def remove(path: str, failures: Failures = PLAIN) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise failures.of(error, path, "remove") from None
+        raise failures.translate(error, path, "remove") from None
 
 
 def write_all(descriptor: int, data: bytes | memoryview) -> None:

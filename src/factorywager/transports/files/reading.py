@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
 from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
-from .descriptor import PLAIN, READ, READ_NO_LINK, Failures, read_into, read_now
+from .descriptor import PLAIN, READ, READ_NO_LINK, FileErrors, read_into, read_now
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 STDIN: Final = "-"
 
-_WIDE: Final = (b"\xff\xfe", b"\xfe\xff")  # the marks of UTF-16
+_UTF16_BOMS: Final = (b"\xff\xfe", b"\xfe\xff")  # the marks of UTF-16
 
 
-class Contents(NamedTuple):
+class FileContents(NamedTuple):
     """The contents of a file.
 
     Attributes:
@@ -43,7 +43,7 @@ class FileKind(NamedTuple):
 
     noun: str
     longest: int
-    failures: Failures = PLAIN
+    failures: FileErrors = PLAIN
     hint: str | None = None  # for a directory or a device
 
     def check_size(self, path: str, size: int) -> None:
@@ -52,15 +52,15 @@ class FileKind(NamedTuple):
             raise TooLongError(f"{path} is too large: the limit for {self.noun} is {self.longest:,} bytes")
 
 
-def named(path: str) -> str:
-    """A file in a message, as `read_named` understands its name.
+def describe_path(path: str) -> str:
+    """A file in a message, as `read_user_file` understands its name.
 
     .. versionadded:: 1.4
     """
     return "standard input" if path == STDIN else path
 
 
-def read_named(path: str, kind: FileKind, deadline: Deadline) -> Contents:
+def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContents:
     """All bytes of a file or a pipe (``<(sops -d .env)``) that the user named; ``-`` is standard input.
 
     Symbolic links are followed.
@@ -74,8 +74,8 @@ def read_named(path: str, kind: FileKind, deadline: Deadline) -> Contents:
     try:
         descriptor = os.dup(0) if path == STDIN else os.open(path, READ)
     except OSError as error:
-        raise kind.failures.of(error, path, "read") from None
-    path = named(path)
+        raise kind.failures.translate(error, path, "read") from None
+    path = describe_path(path)
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     try:
         mode = os.fstat(descriptor).st_mode
@@ -84,26 +84,26 @@ def read_named(path: str, kind: FileKind, deadline: Deadline) -> Contents:
             raise ArgumentValueError(f"{path} is {what}", hint=kind.hint)
         while (size := read_into(descriptor, chunk, deadline)) is not None:
             if not size:
-                return Contents(bytes(raw), stat.S_ISREG(mode))
+                return FileContents(bytes(raw), stat.S_ISREG(mode))
             raw += chunk[:size]
             kind.check_size(path, len(raw))
     except OSError as error:
-        raise kind.failures.of(error, path, "read") from None
+        raise kind.failures.translate(error, path, "read") from None
     finally:
         chunk[:] = bytes(len(chunk))
         os.close(descriptor)
     raise deadline.error(f"could not finish reading {path}")
 
 
-def reading_named(path: str, kind: FileKind, deadline: Deadline) -> Flow[Contents]:
-    """Read a file as `read_named` does, in a flow: other tasks go on while a pipe's writer takes its time."""
+def read_user_file_flow(path: str, kind: FileKind, deadline: Deadline) -> Flow[FileContents]:
+    """Read a file as `read_user_file` does, in a flow: other tasks go on while a pipe's writer takes its time."""
     from ...flow import Work
 
-    contents: Contents = yield Work(lambda: read_named(path, kind, deadline), deadline)
+    contents: FileContents = yield Work(lambda: read_user_file(path, kind, deadline), deadline)
     return contents
 
 
-def open_named(path: str, kind: FileKind) -> int:
+def open_user_file(path: str, kind: FileKind) -> int:
     """A descriptor of a file that the user named, which can be read more than once.
 
     Raises:
@@ -115,14 +115,14 @@ def open_named(path: str, kind: FileKind) -> int:
     try:
         descriptor = os.open(path, READ)
     except OSError as error:
-        raise kind.failures.of(error, path, "read") from None
+        raise kind.failures.translate(error, path, "read") from None
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
         os.close(descriptor)
         raise ArgumentValueError(f"{path} is not a regular file", hint=kind.hint)
     return descriptor
 
 
-def open_found(path: str | Path) -> int:
+def open_no_follow(path: str | Path) -> int:
     """A descriptor of a file that a search came upon, for reading; the call follows no link and waits for no pipe.
 
     Raises:
@@ -131,13 +131,13 @@ def open_found(path: str | Path) -> int:
     return os.open(path, READ_NO_LINK)
 
 
-def read_found(path: str | Path, longest: int) -> bytes:
+def read_regular_file(path: str | Path, longest: int) -> bytes:
     """Read up to ``longest`` bytes of a regular file, without following a symlink or blocking on a pipe.
 
     Raises:
         OSError: it cannot be opened or read, or is not a regular file.
     """
-    descriptor = open_found(path)
+    descriptor = open_no_follow(path)
     try:
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode):
@@ -151,15 +151,15 @@ def read_found(path: str | Path, longest: int) -> bytes:
         os.close(descriptor)
 
 
-def text_of(raw: bytes | bytearray) -> str:
+def decode_file_text(raw: bytes | bytearray) -> str:
     """The text of a file, which `>` writes as UTF-16 in Windows PowerShell, and Notepad with a mark before it.
 
     Source: Microsoft's about_Character_Encoding.
     """
-    return raw.decode("utf-16" if raw.startswith(_WIDE) else "utf-8-sig", errors="replace")
+    return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
 
 
-def read_owned(path: str, longest: int, failures: Failures = PLAIN, *, found_from: str | None = None) -> bytes | None:
+def read_owned(path: str, longest: int, failures: FileErrors = PLAIN, *, found_from: str | None = None) -> bytes | None:
     """The first ``longest`` bytes of a file that controls this program; ``None`` if there is no such file.
 
     A file that another user owns or may write is refused, as git refuses another user's repository: its writer would
@@ -180,7 +180,7 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN, *, found_fro
     except OSError as error:
         if error.errno == errno.ENAMETOOLONG:  # no file can have such a name
             return None
-        raise failures.of(error, path, "read", follows=False) from None
+        raise failures.translate(error, path, "read", follows=False) from None
     try:
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode):
@@ -194,7 +194,7 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN, *, found_fro
                 size += count
         return bytes(raw[:size])
     except OSError as error:
-        raise failures.of(error, path, "read") from None
+        raise failures.translate(error, path, "read") from None
     finally:
         os.close(descriptor)
 
@@ -229,7 +229,7 @@ def _is_in_checkout(path: str, owner: int, start: str) -> bool:
     return is_inside or (folder.st_uid, working.st_uid) == (owner, 0)  # root's build directory in a mounted checkout
 
 
-def _check_owner(path: str, found: os.stat_result, failures: Failures) -> None:
+def _check_owner(path: str, found: os.stat_result, failures: FileErrors) -> None:
     if sys.platform != "win32" and found.st_uid != os.geteuid():
         raise AccessDeniedError(
             f"{path} is owned by another user (user {found.st_uid})",
@@ -246,13 +246,13 @@ def _check_owner(path: str, found: os.stat_result, failures: Failures) -> None:
         raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=failures.store)
 
 
-def status_of(path: str, failures: Failures = PLAIN) -> os.stat_result:
+def stat_file(path: str, failures: FileErrors = PLAIN) -> os.stat_result:
     """stat(2).
 
     Raises:
-        NotFoundError, AccessDeniedError, PlatformError: what `Failures` makes of its error.
+        NotFoundError, AccessDeniedError, PlatformError: what `FileErrors` makes of its error.
     """
     try:
         return os.stat(path)
     except OSError as error:
-        raise failures.of(error, path, "read") from None
+        raise failures.translate(error, path, "read") from None

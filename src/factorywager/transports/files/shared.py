@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from .descriptor import LOCK, PLAIN, Failures, flush_file, read_at, write_at
+from .descriptor import LOCK, PLAIN, FileErrors, flush_file, read_at, write_at
 
 
 class SharedFile:
@@ -16,7 +16,7 @@ class SharedFile:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, path: str, failures: Failures = PLAIN) -> None:
+    def __init__(self, path: str, failures: FileErrors = PLAIN) -> None:
         self._path = path
         self._failures = failures
         self._descriptor = -1
@@ -25,7 +25,7 @@ class SharedFile:
             found = os.fstat(self._descriptor)
             self._opened = found.st_dev, found.st_ino
         except OSError as error:
-            raise failures.of(error, path, "write to", follows=False) from None
+            raise failures.translate(error, path, "write to", follows=False) from None
 
     @property
     def size(self) -> int | None:
@@ -38,7 +38,7 @@ class SharedFile:
         except FileNotFoundError:
             return None
         except OSError as error:
-            raise self._failures.of(error, self._path, "use") from None
+            raise self._failures.translate(error, self._path, "use") from None
 
     def read(self, size: int, offset: int = 0) -> bytes:
         """These bytes; fewer at the end of the file."""
@@ -51,7 +51,7 @@ class SharedFile:
             ):
                 found += more
         except OSError as error:
-            raise self._failures.of(error, self._path, "read") from None
+            raise self._failures.translate(error, self._path, "read") from None
         return found
 
     def write(self, data: bytes, offset: int) -> None:
@@ -59,14 +59,14 @@ class SharedFile:
         try:
             write_at(self._descriptor, data, offset)
         except OSError as error:
-            raise self._failures.of(error, self._path, "write to") from None
+            raise self._failures.translate(error, self._path, "write to") from None
 
     def sync(self) -> None:
         """Return when the disk has what was written."""
         try:
             flush_file(self._descriptor, data_only=True)
         except OSError as error:
-            raise self._failures.of(error, self._path, "write to") from None
+            raise self._failures.translate(error, self._path, "write to") from None
 
     def close(self) -> None:
         """Safe to call twice."""

@@ -10,7 +10,7 @@ from ...model.home import data_home, state_directory
 
 # The directories of GNOME Keyring and KWallet, below $XDG_DATA_HOME.  When any program changes an entry, they replace a
 # file, and that gives the directory a new time.
-_DAEMONS_OWN: Final = ("keyrings", "kwalletd")
+_KEYRING_DIRECTORIES: Final = ("keyrings", "kwalletd")
 
 
 def changes_path(environment: Mapping[str, str] = os.environ) -> str | None:
@@ -19,10 +19,10 @@ def changes_path(environment: Mapping[str, str] = os.environ) -> str | None:
     return state and f"{state}{os.sep}hook{os.sep}changes"
 
 
-def daemons_paths(environment: Mapping[str, str] = os.environ) -> list[str]:
+def list_keyring_directories(environment: Mapping[str, str] = os.environ) -> list[str]:
     """The existing directories whose time shows that another program has changed an entry."""
     data = data_home(environment)
-    return [path for name in _DAEMONS_OWN if os.path.isdir(path := f"{data}/{name}")]
+    return [path for name in _KEYRING_DIRECTORIES if os.path.isdir(path := f"{data}/{name}")]
 
 
 def mark_change() -> None:

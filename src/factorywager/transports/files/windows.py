@@ -13,7 +13,7 @@ _DACL = 4
 _INVALID = 0xFFFFFFFF
 _SETTABLE = 0x1 | 0x2 | 0x4 | 0x20 | 0x2000  # read-only, hidden, system, archive, not content indexed
 
-_LONGEST_READ = 2.0  # seconds that another program is expected to keep a small file open
+_REPLACE_TIMEOUT = 2.0  # seconds that another program is expected to keep a small file open
 _PAUSE = 0.001  # seconds between two tries
 
 
@@ -49,7 +49,7 @@ def replace(at: str, path: str) -> None:
         mode = stat.S_IWRITE
     if not mode & stat.S_IWRITE:
         os.chmod(path, mode | stat.S_IWRITE)
-    give_up = time.monotonic() + _LONGEST_READ
+    give_up = time.monotonic() + _REPLACE_TIMEOUT
     while True:
         try:
             os.replace(at, path)

@@ -30,7 +30,7 @@ _TEMPORARY: Final = 0x100 | 0x2000  # stays in the file cache where possible; no
 _DELETE_ON_CLOSE: Final = 0x04000000
 _PERSISTENT_ACLS: Final = 0x8
 _INVALID_HANDLE: Final = ctypes.c_void_p(-1).value
-_LONGEST_PATH: Final = 32_768
+_MAX_PATH: Final = 32_768
 
 
 def create_private_folder(path: str) -> None:
@@ -39,7 +39,7 @@ def create_private_folder(path: str) -> None:
     Raises:
         OSError: it cannot be created, or its drive has no access lists, as with FAT.
     """
-    kernel, volume, features = load_library("kernel32"), ctypes.create_unicode_buffer(_LONGEST_PATH), ctypes.c_uint32()
+    kernel, volume, features = load_library("kernel32"), ctypes.create_unicode_buffer(_MAX_PATH), ctypes.c_uint32()
     check_result(kernel.GetVolumePathNameW(path, volume, len(volume)))
     check_result(kernel.GetVolumeInformationW(volume, None, 0, None, None, ctypes.byref(features), None, 0))
     if not features.value & _PERSISTENT_ACLS:

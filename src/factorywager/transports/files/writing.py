@@ -11,16 +11,16 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from ...errors import ArgumentValueError, ConflictError
-from .descriptor import APPEND, CREATE, PLAIN, Failures, flush_file, read_at
-from .exchange import appear, replace, sync_directory
-from .private import demand_writable, discard, write_all
+from .descriptor import APPEND, CREATE, PLAIN, FileErrors, flush_file, read_at
+from .exchange import rename_no_replace, replace, sync_directory
+from .private import discard, require_write_access, write_all
 
 # Linux only; elsewhere this is a directory that is opened for writing, which fails (EISDIR).
 _NAMELESS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
 _NAMED: Final = CREATE & ~os.O_WRONLY | os.O_RDWR
 
 
-def write_over(path: str, data: bytes, mode: int, failures: Failures = PLAIN) -> None:
+def write_atomically(path: str, data: bytes, mode: int, failures: FileErrors = PLAIN) -> None:
     """Write a file, or a new version of one, in one step; programs that read it meanwhile get the old one.
 
     A symbolic link stays one, and the file that it leads to is written.
@@ -29,53 +29,53 @@ def write_over(path: str, data: bytes, mode: int, failures: Failures = PLAIN) ->
         ArgumentValueError: there is a directory, a device or a pipe, which a file must not replace.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written; the old one is as it was.
     """
-    with emerging(path, mode, failures, over=True) as descriptor:
+    with open_atomic(path, mode, failures, over=True) as descriptor:
         write_all(descriptor, data)
 
 
 @contextmanager
-def emerging(
-    path: str, mode: int, failures: Failures = PLAIN, *, over: bool, is_encrypted: bool = False
+def open_atomic(
+    path: str, mode: int, failures: FileErrors = PLAIN, *, over: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
     """Yield the descriptor of a new file, which gets its name only if the block succeeds.
 
     Where the system can, it has no name until then: a process that is killed leaves nothing behind.
 
     Args:
-        over: whether it may replace a file, as `write_over` does.
+        over: whether it may replace a file, as `write_atomically` does.
         is_encrypted: whether it may have another mode, as on a shared disk whose files all belong to one user.
 
     Raises:
         ConflictError: there is such a file, and it may not be replaced.
-        ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_over`.
+        ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_atomically`.
 
     .. versionadded:: 1.4
     """
-    path = _place_of_a_file(path)
+    path = _resolve_file_path(path)
     at = f"{path}.{os.urandom(8).hex()}"
     try:
-        descriptor, is_named = _made(at, mode)
+        descriptor, is_named = _create_temporary(at, mode)
         try:
             yield descriptor
             flush_file(descriptor)
             if not is_named:
-                _name(descriptor, at, mode)
+                _link_or_copy(descriptor, at, mode)
         finally:
             os.close(descriptor)
         with suppress(*[PermissionError] * is_encrypted):
             os.chmod(at, mode)  # whatever the umask
-        (replace if over else appear)(at, path)
+        (replace if over else rename_no_replace)(at, path)
         sync_directory(os.path.dirname(path))
     except BaseException as error:  # Ctrl-C too: it may hold values in the clear
         discard(at)
         if isinstance(error, FileExistsError):
             raise ConflictError(f"file already exists: {path}") from None
         if isinstance(error, OSError) and error.errno is not None:
-            raise failures.of(error, path, "write to") from None
+            raise failures.translate(error, path, "write to") from None
         raise
 
 
-def settle(descriptor: int) -> None:
+def flush_and_drop_cache(descriptor: int) -> None:
     """Have the disk take what was written to a file, so that the next read asks the disk, where the system can.
 
     Raises:
@@ -89,7 +89,7 @@ def settle(descriptor: int) -> None:
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def _made(at: str, mode: int) -> tuple[int, bool]:
+def _create_temporary(at: str, mode: int) -> tuple[int, bool]:
     """A new file, and whether it has its name already.
 
     Raises:
@@ -101,7 +101,7 @@ def _made(at: str, mode: int) -> tuple[int, bool]:
         return os.open(at, _NAMED, mode), True
 
 
-def _name(descriptor: int, at: str, mode: int) -> None:
+def _link_or_copy(descriptor: int, at: str, mode: int) -> None:
     """Give a file a name, or a copy of it where the system cannot name it afterwards.
 
     Raises:
@@ -120,29 +120,29 @@ def _name(descriptor: int, at: str, mode: int) -> None:
         os.close(copy)
 
 
-def rehearse_over(path: str, failures: Failures = PLAIN, *, makes_directories: bool = False) -> None:
+def check_can_write(path: str, failures: FileErrors = PLAIN, *, makes_directories: bool = False) -> None:
     """For a dry run: raise the errors that `write_atomically` would, without writing.
 
     Args:
         makes_directories: whether those above the file are made first.
 
     Raises:
-        ArgumentValueError, AccessDeniedError, NotFoundError, PlatformError: as `write_over`.
+        ArgumentValueError, AccessDeniedError, NotFoundError, PlatformError: as `write_atomically`.
 
     .. versionadded:: 1.4
     """
-    above = os.path.dirname(_place_of_a_file(path))
+    above = os.path.dirname(_resolve_file_path(path))
     while makes_directories and not os.path.lexists(above) and above != os.path.dirname(above):
         above = os.path.dirname(above)
     try:
         if not stat.S_ISDIR(os.stat(above).st_mode):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
-        demand_writable(above)
+        require_write_access(above)
     except OSError as error:
-        raise failures.of(error, path, "write to") from None
+        raise failures.translate(error, path, "write to") from None
 
 
-def _place_of_a_file(path: str) -> str:
+def _resolve_file_path(path: str) -> str:
     try:
         mode = os.stat(path).st_mode  # of /dev/stdout, whose real path is no file's
     except OSError:
@@ -152,7 +152,7 @@ def _place_of_a_file(path: str) -> str:
     return os.path.realpath(path)
 
 
-def append(path: str, data: bytes, failures: Failures = PLAIN) -> None:
+def append(path: str, data: bytes, failures: FileErrors = PLAIN) -> None:
     """Write at the end of a file that is there.
 
     Raises:
@@ -165,4 +165,4 @@ def append(path: str, data: bytes, failures: Failures = PLAIN) -> None:
         finally:
             os.close(descriptor)
     except OSError as error:
-        raise failures.of(error, path, "write to") from None
+        raise failures.translate(error, path, "write to") from None

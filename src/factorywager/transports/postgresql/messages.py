@@ -7,7 +7,7 @@ from hashlib import md5
 from struct import pack, unpack_from
 from typing import Final
 
-ASK_FOR_TLS: Final = pack("!II", 8, 80_877_103)
+SSL_REQUEST: Final = pack("!II", 8, 80_877_103)
 ENCRYPTIONS: Final = (pack("!I", 80_877_103), pack("!I", 80_877_104))  # what a client asks for first: TLS or GSSAPI's
 CANCEL: Final = pack("!I", 80_877_102)  # before the key of a session whose query is to end
 _VERSION: Final = 196_608  # 3.0
@@ -22,15 +22,15 @@ VERSION: Final = b"v"  # NegotiateProtocolVersion
 BEFORE_LOGIN: Final = (ERROR, b"N", VERSION)  # may precede a login's success; "N" is a notice
 
 # The demands of an authentication message
-DONE: Final = 0
-WANTS_PASSWORD: Final = 3
-WANTS_MD5: Final = 5
-WANTS_SASL: Final = 10
-SASL_GOES_ON: Final = 11
-SASL_ENDS: Final = 12
+AUTH_OK: Final = 0
+AUTH_PASSWORD: Final = 3
+AUTH_MD5: Final = 5
+AUTH_SASL: Final = 10
+AUTH_SASL_CONTINUE: Final = 11
+AUTH_SASL_FINAL: Final = 12
 
-REFUSED: Final = "28P01"  # an error's code: the password is wrong (appendix A)
-REFUSED_BY_POOLER: Final = "08P01"  # the same from PgBouncer, which has one code for all errors of its own (proto.c)
+INVALID_PASSWORD: Final = "28P01"  # an error's code: the password is wrong (appendix A)  # noqa: S105
+POOLER_ERROR: Final = "08P01"  # the same from PgBouncer, which has one code for all errors of its own (proto.c)
 
 
 def startup(user: str, database: str) -> bytes:
@@ -40,24 +40,24 @@ def startup(user: str, database: str) -> bytes:
     return pack("!I", len(body) + 4) + body
 
 
-def named(start: bytes, user: str) -> bytes:
+def replace_user(start: bytes, user: str) -> bytes:
     """A client's first message with another user; both without their length."""
     words = start[4:].rstrip(b"\0").split(b"\0")
     pairs = {**dict(zip(words[::2], words[1::2], strict=False)), b"user": user.encode()}
     return start[:4] + b"".join(name + b"\0" + value + b"\0" for name, value in pairs.items()) + b"\0"
 
 
-def started(start: bytes) -> bytes:
+def add_length(start: bytes) -> bytes:
     """A first message with its length."""
     return pack("!I", len(start) + 4) + start
 
 
-def demand(kind: int) -> bytes:
+def auth_request(kind: int) -> bytes:
     """A server's demand for a login."""
     return message(AUTHENTICATION, pack("!I", kind))
 
 
-def refusal(reason: str, hint: str = "") -> bytes:
+def fatal_error(reason: str, hint: str = "") -> bytes:
     """The error of a server that lets nobody in; 28000 is for a login that is not authorized (appendix A)."""
     parts = {"S": "FATAL", "V": "FATAL", "C": "28000", "M": reason, "H": hint}
     return message(ERROR, b"".join(f"{kind}{text}\0".encode() for kind, text in parts.items() if text) + b"\0")
@@ -73,13 +73,13 @@ def sasl_first(mechanism: str, text: bytes) -> bytes:
     return message(b"p", mechanism.encode() + b"\0" + pack("!I", len(text)) + text)
 
 
-def hashed(user: str, secret: str, salt: bytes) -> bytes:
+def md5_response(user: str, secret: str, salt: bytes) -> bytes:
     """The answer to a request for an MD5 hash, as roles have one whose password is older than version 14."""
     inner = md5((secret + user).encode(), usedforsecurity=False).hexdigest()
     return password(b"md5" + md5(inner.encode() + salt, usedforsecurity=False).hexdigest().encode() + b"\0")
 
 
-def kept_as_md5(user: str, secret: str) -> str:
+def md5_verifier(user: str, secret: str) -> str:
     """A password as a server keeps it if ``password_encryption`` is ``md5`` (its manual, section 53.9)."""
     return "md5" + md5((secret + user).encode(), usedforsecurity=False).hexdigest()
 
@@ -89,12 +89,12 @@ def query(text: str) -> bytes:
     return message(b"Q", text.encode() + b"\0")
 
 
-def fields(body: bytes) -> Mapping[str, str]:
+def parse_error_fields(body: bytes) -> Mapping[str, str]:
     """An error's fields: ``C`` is its code, ``M`` its message."""
     return {chr(part[0]): part[1:].decode("utf-8", "replace") for part in body.split(b"\0") if part}
 
 
-def values(body: bytes) -> Iterator[str | None]:
+def parse_row(body: bytes) -> Iterator[str | None]:
     """A row's columns."""
     (count,) = unpack_from("!H", body)
     at = 2
@@ -105,12 +105,12 @@ def values(body: bytes) -> Iterator[str | None]:
         at += max(size, 0)
 
 
-def name(text: str) -> str:
+def quote_identifier(text: str) -> str:
     """A role's name, as an identifier."""
     return '"' + text.replace('"', '""') + '"'
 
 
-def literal(text: str) -> str:
+def quote_literal(text: str) -> str:
     """A text without backslashes, as a string."""
     return "'" + text.replace("'", "''") + "'"
 

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 # As `require_auth` names them
 _METHODS: Final = {
-    messages.DONE: "none",
-    messages.WANTS_PASSWORD: "password",
-    messages.WANTS_MD5: "md5",
-    messages.WANTS_SASL: "scram-sha-256",
+    messages.AUTH_OK: "none",
+    messages.AUTH_PASSWORD: "password",
+    messages.AUTH_MD5: "md5",
+    messages.AUTH_SASL: "scram-sha-256",
 }
 
 
@@ -64,23 +64,23 @@ class PasswordProof:
         wanted, body = int.from_bytes(demand[:4]), demand[4:]
         if self._scram is not None and not self.is_given:
             return self._continue_scram(self._scram, wanted, body)
-        if self.is_given and wanted != messages.DONE:
+        if self.is_given and wanted != messages.AUTH_OK:
             raise PlatformError(f"{self._place} unexpectedly requested authentication a second time")
         if not self.is_given:
             self._check_method(wanted)
         match wanted:
-            case messages.DONE:
+            case messages.AUTH_OK:
                 self.is_accepted = True
                 return None
-            case messages.WANTS_PASSWORD if self._in_clear:
+            case messages.AUTH_PASSWORD if self._in_clear:
                 if not self._policy.verifies_server:
                     raise UnverifiedServerError
                 self.is_given = True
                 return messages.password(self._login.password.encode() + b"\0")
-            case messages.WANTS_MD5:
+            case messages.AUTH_MD5:
                 self.is_given = True
-                return messages.hashed(self._login.user or "", self._login.password, body)
-            case messages.WANTS_SASL:
+                return messages.md5_response(self._login.user or "", self._login.password, body)
+            case messages.AUTH_SASL:
                 return self._begin_scram(body)
             case _:
                 raise PlatformError(
@@ -91,7 +91,7 @@ class PasswordProof:
         allowed = self._policy.auth_methods
         if allowed is not None and _METHODS.get(wanted) not in allowed:
             raise PlatformError(f"{self._place} uses an authentication method that require_auth does not allow")
-        if wanted != messages.WANTS_SASL:
+        if wanted != messages.AUTH_SASL:
             self._reject_unbound()
 
     def _reject_unbound(self) -> None:
@@ -107,9 +107,9 @@ class PasswordProof:
         return messages.sasl_first(self._scram.mechanism, self._scram.first())
 
     def _continue_scram(self, scram: Scram, wanted: int, body: bytes) -> bytes:
-        if wanted == messages.SASL_GOES_ON:
+        if wanted == messages.AUTH_SASL_CONTINUE:
             return messages.password(scram.final(body))
-        if wanted != messages.SASL_ENDS:
+        if wanted != messages.AUTH_SASL_FINAL:
             raise PlatformError(f"{self._place} abandoned SCRAM without proving that it knows the password")
         scram.check(body)
         self.is_given = True

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ssl import SSLObject, SSLSocket
 
 ROUNDS: Final = 4096  # PostgreSQL's default, and the fewest that RFC 7677 and scramp accept
-_MOST_ITERATIONS: Final = 1_000_000  # a server may ask for any number, and this takes a second
+_MAX_ITERATIONS: Final = 1_000_000  # a server may ask for any number, and this takes a second
 _MECHANISMS: Final = ("SCRAM-SHA-256", "SCRAM-SHA-256-PLUS")
 
 
@@ -55,8 +55,8 @@ class Scram:
             PlatformError: the challenge is malformed, or its iteration count is out of range.
         """
         count = re.search(rb",i=([0-9]{1,18})", challenge)
-        if count is not None and not ROUNDS <= int(count[1]) <= _MOST_ITERATIONS:
-            raise PlatformError(f"the server's SCRAM iteration count is not between {ROUNDS} and {_MOST_ITERATIONS}")
+        if count is not None and not ROUNDS <= int(count[1]) <= _MAX_ITERATIONS:
+            raise PlatformError(f"the server's SCRAM iteration count is not between {ROUNDS} and {_MAX_ITERATIONS}")
         try:
             self._client.set_server_first(challenge.decode())
             return str(self._client.get_client_final()).encode()

@@ -1,4 +1,4 @@
-"""`PostgreSQL`: one session with a server: a login, and simple queries."""
+"""`PostgreSQLSession`: one session with a server: a login, and simple queries."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from ..sockets import ServerSession
 from . import messages
 from .proof import PasswordProof
 
-FULL: Final = "53300"  # too_many_connections (appendix A)
-_LONGEST: Final = 1 << 20  # bytes of one message: an error, or a row of ours
+TOO_MANY_CONNECTIONS: Final = "53300"  # too_many_connections (appendix A)
+_MAX_MESSAGE: Final = 1 << 20  # bytes of one message: an error, or a row of ours
 
 
-class PostgreSQL(ServerSession):
+class PostgreSQLSession(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
 
     Attributes:
@@ -28,7 +28,7 @@ class PostgreSQL(ServerSession):
     Raises:
         AuthenticationError: the server does not accept the password.  Any other reason is another error.
         UnavailableError: it cannot be reached, or takes no more connections.  If it has accepted the password, the
-            native code is `FULL`.
+            native code is `TOO_MANY_CONNECTIONS`.
         DeadlineError: it did not answer in time.
         PlatformError: it wants another kind of login, or TLS failed.
     """
@@ -57,7 +57,7 @@ class PostgreSQL(ServerSession):
 
     def _begin(self, login: Login, database: str, policy: TlsPolicy) -> None:
         if policy.mode != TlsMode.DISABLE:
-            self._stream.send(messages.ASK_FOR_TLS)
+            self._stream.send(messages.SSL_REQUEST)
             if self._stream.read(1) == b"S":
                 self._stream.encrypt(policy)
             else:
@@ -69,10 +69,10 @@ class PostgreSQL(ServerSession):
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
         proof = PasswordProof(login, self._stream.place, policy, self._stream.tls)
-        refusals = {messages.REFUSED}
+        refusals = {messages.INVALID_PASSWORD}
         while True:
             kind, body = self._message(refusals)
-            refusals.add(messages.REFUSED_BY_POOLER)  # from now on, the server answers to the password
+            refusals.add(messages.POOLER_ERROR)  # from now on, the server answers to the password
             if kind != messages.AUTHENTICATION:
                 raise PlatformError(f"{self._stream.place} does not appear to be a PostgreSQL server")
             answer = proof.answer(body)
@@ -95,7 +95,7 @@ class PostgreSQL(ServerSession):
             except UnavailableError as error:
                 raise failure or error from None
             if kind == messages.ROW:
-                rows.append(list(messages.values(body)))
+                rows.append(list(messages.parse_row(body)))
             elif kind == messages.KEY:
                 (self.process,) = unpack_from("!I", body)
             elif kind == messages.READY:
@@ -103,22 +103,26 @@ class PostgreSQL(ServerSession):
                     raise failure
                 return rows
 
-    def _message(self, refusals: Collection[str] = (messages.REFUSED,)) -> tuple[bytes, bytes]:
+    def _message(self, refusals: Collection[str] = (messages.INVALID_PASSWORD,)) -> tuple[bytes, bytes]:
         kind, size = unpack("!cI", self._stream.read(5))
-        if not 4 <= size <= _LONGEST:
+        if not 4 <= size <= _MAX_MESSAGE:
             raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a PostgreSQL server")
         body = self._stream.read(size - 4)
         if kind != messages.ERROR:
             return kind, body
-        said = messages.fields(body)
+        said = messages.parse_error_fields(body)
         message, code = f"{self._stream.place}: {said.get('M', 'no reason')}", said.get("C", "")
         if code in refusals:
             raise AuthenticationError(message, native=code)
-        if code[:2] in _FOR_NOW:
+        if code[:2] in _TRANSIENT_CLASSES:
             error = UnavailableError.for_now(message)
             error.native = code if self._is_known else None
             raise error
         raise PlatformError(message, native=code)
 
 
-_FOR_NOW: Final = ("08", "53", "57")  # connection, too many of something, the server stops or starts (appendix A)
+_TRANSIENT_CLASSES: Final = (
+    "08",
+    "53",
+    "57",
+)  # connection, too many of something, the server stops or starts (appendix A)

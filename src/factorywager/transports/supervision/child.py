@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import Final, NoReturn
 
 from .. import keyctl, launch  # noqa: F401 - a child must import nothing: a thread that it lost may hold the lock
-from ..files.descriptor import silence
+from ..files.descriptor import redirect_to_null
 from ..launch import NotStartedError, Program
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
@@ -31,7 +31,7 @@ FORWARDED: Final = frozenset(
 ) | frozenset(range(getattr(signal, "SIGRTMIN", 1), getattr(signal, "SIGRTMAX", 0) + 1))  # fmt: skip
 
 
-class StartedProgram:
+class ExecStatusPipe:
     """A pipe through which a forked child reports whether its exec succeeded.
 
     The child holds the write end, which a successful execve closes.
@@ -46,16 +46,16 @@ class StartedProgram:
             NotStartedError: the program cannot be started.
         """
         os.close(self._write)
-        said = b""
+        report = b""
         while chunk := os.read(self._read, 1 << 16):
-            said += chunk
+            report += chunk
         os.close(self._read)
-        if not said:
+        if not report:
             return
-        kind, _, rest = said.partition(b" ")
+        kind, _, rest = report.partition(b" ")
         if kind == b"x":
             number, _, path = rest.partition(b" ")
-            raise launch.failure(program, OSError(int(number), os.strerror(int(number)), path or None))
+            raise launch.make_start_error(program, OSError(int(number), os.strerror(int(number)), path or None))
         raise NotStartedError(rest.decode(errors="replace"), launch.NOT_EXECUTABLE)
 
     def release(self) -> None:
@@ -68,7 +68,7 @@ class StartedProgram:
         os.write(self._write, b"k " + reason.encode())
         os._exit(launch.NOT_EXECUTABLE)
 
-    def become(self, program: Program, streams: Mapping[int, int], mask: Iterable[int]) -> NoReturn:
+    def exec_program(self, program: Program, streams: Mapping[int, int], mask: Iterable[int]) -> NoReturn:
         """Become the program, in the child.
 
         Args:
@@ -80,7 +80,7 @@ class StartedProgram:
         try:
             for number, descriptor in streams.items():
                 os.dup2(descriptor, number)
-            launch.alone()
+            launch.drop_inherited_state()
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
             failed = launch.execute(program)
             os.write(self._write, b"x %d %s" % (failed.errno or errno.EIO, failed.filename or b""))
@@ -92,7 +92,7 @@ class StartedProgram:
             os._exit(launch.NOT_FOUND)
 
 
-def forked(child: Callable[[], NoReturn], *, bound: bool = True) -> int:
+def fork_child(child: Callable[[], NoReturn], *, bound: bool = True) -> int:
     """Fork; returns the number of the child.
 
     Args:
@@ -123,7 +123,7 @@ def die_with_parent(parent: int) -> None:
                 os._exit(launch.NOT_EXECUTABLE)
 
 
-def end_as(status: int) -> int:
+def exit_like_child(status: int) -> int:
     """End as a child has ended, by the same signal if it was one; returns the exit status for all other cases.
 
     Args:
@@ -155,14 +155,14 @@ def signal_own_group(number: int) -> None:
     signal.signal(number, handler)
 
 
-def remove_at_end(remove: Callable[[], None]) -> int:
+def run_after_exit(remove: Callable[[], None]) -> int:
     """Start a process that waits for our end, however that comes, and then calls a function.
 
     Returns:
         A descriptor: closing it is an end, too.
     """
     watched, held = os.pipe()
-    forked(lambda: _watch(watched, remove), bound=False)
+    fork_child(lambda: _watch(watched, remove), bound=False)
     os.close(watched)
     return held
 
@@ -176,18 +176,18 @@ def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
         for number in range(1, signal.NSIG):
             with suppress(OSError, ValueError):
                 signal.signal(number, signal.SIG_IGN)
-        hold_only(held)
+        close_other_descriptors(held)
         os.read(held, 1)
         remove()
     finally:
         os._exit(0)
 
 
-def hold_only(descriptor: int) -> None:
+def close_other_descriptors(descriptor: int) -> None:
     """Close what else a forked process has from us: somebody may wait for its end."""
     if sys.platform == "win32":
         raise NotImplementedError
-    silence(0, 1, 2)
+    redirect_to_null(0, 1, 2)
     try:
         numbers: Iterable[int] = map(int, os.listdir("/dev/fd"))
     except OSError:  # there is no /proc
@@ -202,14 +202,14 @@ def run_silently(argv: Sequence[str]) -> None:
     """Run a program to its end, also in a process that may import nothing."""
 
     def become() -> NoReturn:
-        silence(0, 1, 2)
+        redirect_to_null(0, 1, 2)
         os.execv(argv[0], [*argv])  # noqa: S606 - a path of ours
 
     with suppress(ChildProcessError):  # nobody has to wait for children where SIGCHLD is ignored
-        os.waitpid(forked(become, bound=False), 0)
+        os.waitpid(fork_child(become, bound=False), 0)
 
 
-def in_background(function: Callable[[], None], name: str) -> threading.Thread:
+def start_background_thread(function: Callable[[], None], name: str) -> threading.Thread:
     """Start a thread that gets no signal: they are for the main one, which waits for them."""
     thread = threading.Thread(target=function, name=f"factorywager-{name}", daemon=True)
     if sys.platform == "win32":  # only the main thread gets any there

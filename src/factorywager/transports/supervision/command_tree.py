@@ -25,7 +25,7 @@ if sys.platform == "win32":
 _RLIMIT_RSS: Final = 5  # not enforced since Linux 2.4.30; the broker's mark is in RLIMIT_LOCKS
 _POLL: Final = 0.05  # seconds
 _GRACE: Final = 2.0  # seconds until SIGTERM follows another signal: a shell's background jobs ignore SIGINT
-_MOST_KILLS: Final = 40  # rounds of SIGKILL, which does not end another user's process
+_MAX_KILL_ROUNDS: Final = 40  # rounds of SIGKILL, which does not end another user's process
 
 
 class CommandTree:
@@ -79,7 +79,7 @@ class CommandTree:
             is_impatient: whether the user has asked not to wait any longer.
         """
         grace, kills = time.monotonic() + _GRACE, 0
-        while kills < _MOST_KILLS and (left := self._refresh(is_running=False)):
+        while kills < _MAX_KILL_ROUNDS and (left := self._refresh(is_running=False)):
             now = time.monotonic()
             if kills or now >= deadline or is_impatient():
                 kills += 1

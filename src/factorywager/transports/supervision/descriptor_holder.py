@@ -14,13 +14,13 @@ import threading
 from typing import Final
 
 from ...errors import PlatformError
-from ..processes import Command, python
+from ..processes import Command, python_argv
 from ..start import start
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
-_PATIENCE: Final = 30.0  # seconds; it does not answer if somebody has stopped it
+_REPLY_TIMEOUT: Final = 30.0  # seconds; it does not answer if somebody has stopped it
 
 # A message has a descriptor, and the number of the one that it replaces, or 0; the answer is the number that it has
 # there.  The process ends when we do, and not before: a service manager's SIGTERM is for the program.
@@ -52,16 +52,16 @@ class DescriptorHolder:
 
     def __init__(self) -> None:
         needed = {name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"}
-        command = Command(python("-S", "-c", _PROGRAM), needed, directory="/")
+        command = Command(python_argv("-S", "-c", _PROGRAM), needed, directory="/")
         self._lock = threading.Lock()
         self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        self._socket.settimeout(_PATIENCE)
+        self._socket.settimeout(_REPLY_TIMEOUT)
         try:
             with open(os.devnull, "wb") as nowhere:
                 self._process = start(command, theirs.fileno(), nowhere.fileno(), nowhere.fileno())
         except (OSError, PlatformError):
             self._socket.close()
-            raise _failed() from None
+            raise _make_helper_error() from None
         finally:
             theirs.close()
         self.directory = f"/proc/{self._process.pid}/fd/"
@@ -78,7 +78,7 @@ class DescriptorHolder:
                 return int(self._socket.recv(16))
             except (OSError, ValueError):
                 self._process.kill()  # a late answer would be taken for that to the next message
-                raise _failed() from None
+                raise _make_helper_error() from None
 
     def close(self) -> None:
         """Return when its paths lead nowhere any more."""
@@ -87,7 +87,7 @@ class DescriptorHolder:
         self._socket.close()
 
 
-def _failed() -> PlatformError:
+def _make_helper_error() -> PlatformError:
     return PlatformError(
         "the helper process for in-memory files is not running",
         hint="try again, or use `fw run --files folder` or `fw env-file` without --link, which do not need it",

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Final
 from ...errors import PlatformError
 from ..files.descriptor import PLAIN
 from ..files.private import write_all
-from ..files.writing import write_over
-from .child import remove_at_end
-from .named_pipe import taken
+from ..files.writing import write_atomically
+from .child import run_after_exit
+from .named_pipe import make_exists_error
 
 if TYPE_CHECKING:
     from .descriptor_holder import DescriptorHolder
@@ -117,10 +117,10 @@ class FileLink:
                 "this system does not support anonymous in-memory files", hint="omit --link to use a named pipe instead"
             )
         if os.path.lexists(path):
-            raise taken(path)
+            raise make_exists_error(path)
         self._path = os.path.abspath(path)
         self._files = MemoryFiles()
-        self._held = remove_at_end(self._remove)
+        self._held = run_after_exit(self._remove)
 
     def show(self, text: bytes) -> None:
         """Give this to every program that opens the path from now on.
@@ -136,9 +136,9 @@ class FileLink:
         try:
             os.symlink(target, self._path)
         except FileExistsError:
-            raise taken(self._path) from None
+            raise make_exists_error(self._path) from None
         except OSError as error:
-            raise PLAIN.of(error, self._path, "use") from None
+            raise PLAIN.translate(error, self._path, "use") from None
 
     def close(self) -> None:
         self._remove()
@@ -180,18 +180,18 @@ class FolderFiles:
         else:
             from shutil import rmtree
 
-            self._path = os.path.join(base or _place(environment), name)
+            self._path = os.path.join(base or _find_memory_directory(environment), name)
             self._begin(partial(rmtree, self._path, ignore_errors=True))  # with what the program may have put there
 
     def _begin(self, remove: Callable[[], None]) -> None:
         self._remove = remove
-        self._held = remove_at_end(remove)  # before there is a folder, or a kill in between would leave it
+        self._held = run_after_exit(remove)  # before there is a folder, or a kill in between would leave it
         os.mkdir(self._path, 0o700)
 
     def put(self, name: str, value: bytes, mode: int) -> str:
         """Make a file, or renew it; returns its path."""
         path = os.path.join(self._path, os.path.basename(name))
-        write_over(path, value, mode)
+        write_atomically(path, value, mode)
         return path
 
     def close(self) -> None:
@@ -200,7 +200,7 @@ class FolderFiles:
         os.close(self._held)
 
 
-def _place(environment: Mapping[str, str]) -> str:
+def _find_memory_directory(environment: Mapping[str, str]) -> str:
     mounts = _mounts()
     for directory in (environment.get("XDG_RUNTIME_DIR", ""), _SHARED):
         try:
@@ -209,7 +209,7 @@ def _place(environment: Mapping[str, str]) -> str:
             continue
         ours = found.st_uid == os.geteuid() and not found.st_mode & 0o077
         shared = directory == _SHARED and found.st_uid == 0 and found.st_mode & stat.S_ISVTX
-        if (ours or shared) and _kind(os.path.realpath(directory), mounts) in _IN_MEMORY:
+        if (ours or shared) and _get_filesystem_type(os.path.realpath(directory), mounts) in _IN_MEMORY:
             return directory
     raise PlatformError(
         "no in-memory directory (tmpfs) is available, and secrets must not be written to disk",
@@ -227,7 +227,7 @@ def _mounts() -> dict[str, bytes]:
     return {os.fsdecode(part[1].replace(b"\\040", b" ")): part[2] for part in parts if len(part) > 2}
 
 
-def _kind(path: str, mounts: Mapping[str, bytes]) -> bytes | None:
+def _get_filesystem_type(path: str, mounts: Mapping[str, bytes]) -> bytes | None:
     while path not in mounts and path != "/":
         path = os.path.dirname(path)
     return mounts.get(path)

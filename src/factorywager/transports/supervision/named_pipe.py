@@ -20,7 +20,7 @@ from typing import Final, NoReturn
 
 from ...errors import ConflictError, PlatformError
 from ..files.descriptor import PLAIN
-from .child import forked, remove_at_end
+from .child import fork_child, run_after_exit
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -45,18 +45,18 @@ class NamedPipe:
         try:
             os.mkfifo(self._path, 0o600)
         except FileExistsError:
-            raise taken(path) from None
+            raise make_exists_error(path) from None
         except (AttributeError, OSError) as error:
             if not isinstance(error, OSError) or error.errno in _UNSUPPORTED:
                 raise PlatformError(
                     f"cannot create {path}: this file system does not support named pipes (FIFOs)",
                     hint="use `fw run` to pass the secrets as environment variables",
                 ) from None
-            raise PLAIN.of(error, path, "use") from None
-        self._held = remove_at_end(lambda: _remove(self._path, self._spare))
+            raise PLAIN.translate(error, path, "use") from None
+        self._held = run_after_exit(lambda: _remove(self._path, self._spare))
         self._readers, here = socket.socketpair()
         ours = os.getpid()
-        self._door = forked(lambda: self._open(here, ours))
+        self._acceptor_pid = fork_child(lambda: self._open(here, ours))
         here.close()
 
     def accept(self) -> int:
@@ -73,8 +73,8 @@ class NamedPipe:
     def close(self) -> None:
         """Remove it; a reader that waits for an answer gets an empty one."""
         with suppress(OSError):
-            os.kill(self._door, signal.SIGKILL)
-            os.waitpid(self._door, 0)
+            os.kill(self._acceptor_pid, signal.SIGKILL)
+            os.waitpid(self._acceptor_pid, 0)
         _remove(self._path, self._spare)
         os.close(self._held)
 
@@ -91,7 +91,7 @@ class NamedPipe:
             os.close(reader)
 
 
-def taken(path: str) -> ConflictError:
+def make_exists_error(path: str) -> ConflictError:
     """The error for a path that something has already."""
     if _is_pipe(path):
         return ConflictError(

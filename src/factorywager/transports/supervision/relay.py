@@ -10,17 +10,17 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final, Protocol
 
-from ..files.descriptor import poller
+from ..files.descriptor import make_poller
 
 _CHUNK: Final = 1 << 20  # bytes; a pipe holds no more (fcntl(2), F_SETPIPE_SZ)
-_GATHERED: Final = 1 << 16  # bytes; a terminal gives at most 4,095 at a time, and the filter costs as much for those
-_FIRST: Final = 1 << 12  # bytes; what comes first is not to wait until the filter is ready for much
+_BATCH_SIZE: Final = 1 << 16  # bytes; a terminal gives at most 4,095 at a time, and the filter costs as much for those
+_FIRST_READ_SIZE: Final = 1 << 12  # bytes; what comes first is not to wait until the filter is ready for much
 PAUSE: Final = 0.02  # seconds without a byte, after which a writer is taken to wait
 
 STREAM_NAMES: Final = {(1,): "standard output", (2,): "standard error", (1, 2): "standard output and error"}
 
 
-class Filter(Protocol):
+class OutputFilter(Protocol):
     """A filter for the bytes: `matching.masker.Masker`."""
 
     @property
@@ -41,7 +41,7 @@ class Filter(Protocol):
         ...
 
 
-class Relay:
+class OutputRelay:
     """Filters and forwards one output stream.
 
     Args:
@@ -55,10 +55,10 @@ class Relay:
         at_end: whether everything has been carried.
     """
 
-    def __init__(self, source: int, target: int, make: Callable[[], Filter]) -> None:
+    def __init__(self, source: int, target: int, make: Callable[[], OutputFilter]) -> None:
         self.source = source
         self.target = target
-        self.filter: Filter | None = None
+        self.filter: OutputFilter | None = None
         self.failure: OSError | None = None
         self.broken: Exception | None = None
         self.at_end = False
@@ -68,7 +68,7 @@ class Relay:
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
-        self._thread = threading.Thread(target=self._carry, name="factorywager-relay", daemon=True)
+        self._thread = threading.Thread(target=self._pump, name="factorywager-relay", daemon=True)
         self._thread.start()
 
     def finish(self) -> bool:
@@ -85,23 +85,23 @@ class Relay:
         """Carry on until the stream ends, on this thread; in a process that was forked after `finish`."""
         os.read(self._stop, 1)
         self._stopping = False
-        self._carry()
+        self._pump()
 
-    def _carry(self) -> None:
+    def _pump(self) -> None:
         try:
-            self._carry_through()
+            self._pump_until_end()
         except Exception as error:  # noqa: BLE001 - on a thread; the program must not write unmasked
             self.broken = error
             self._close()
 
-    def _carry_through(self) -> None:
-        ready_within = poller([self.source, self._stop])
+    def _pump_until_end(self) -> None:
+        ready_within = make_poller([self.source, self._stop])
         waited = False
         while True:
             ready = ready_within(0 if self._stopping else PAUSE if self._holds and not waited else None)
             if self._stop in ready and not self._stopping:
                 self._stopping = True
-                ready_within = poller([self.source])
+                ready_within = make_poller([self.source])
                 continue
             if self.source not in ready:
                 if self._stopping:
@@ -111,7 +111,7 @@ class Relay:
                 waited = True
                 continue
             waited = False
-            chunk = self._gathered()
+            chunk = self._read_batch()
             if not chunk:
                 if self.filter is not None:
                     self._write(self.filter.end())
@@ -127,16 +127,16 @@ class Relay:
     def _holds(self) -> bool:
         return self.filter is not None and self.filter.holds
 
-    def _gathered(self) -> bytes:
+    def _read_batch(self) -> bytes:
         """The bytes that are there; none at the end."""
         if self.filter is None:
-            return self._read(_FIRST)
+            return self._read(_FIRST_READ_SIZE)
         chunk = self._read(_CHUNK)
-        if not 0 < len(chunk) < _GATHERED:
+        if not 0 < len(chunk) < _BATCH_SIZE:
             return chunk
         chunks, size = [chunk], len(chunk)
-        more = poller([self.source])
-        while size < _GATHERED and more(0) and (chunk := self._read(_CHUNK)):
+        more = make_poller([self.source])
+        while size < _BATCH_SIZE and more(0) and (chunk := self._read(_CHUNK)):
             chunks.append(chunk)
             size += len(chunk)
         return b"".join(chunks)

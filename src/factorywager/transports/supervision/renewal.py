@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Protocol
 
 
-class Renewal(Protocol):
+class ReloadPolicy(Protocol):
     """How to signal or restart a running program when its values change.
 
     Attributes:

@@ -17,7 +17,7 @@ from typing import Final, NoReturn
 from ..launch import NOT_EXECUTABLE, NotStartedError, Program
 from ..libc import call
 from ..privileges import block_terminal_injection, drop_privileges
-from .child import FORWARDED, StartedProgram, end_as, forked, signal_own_group
+from .child import FORWARDED, ExecStatusPipe, exit_like_child, fork_child, signal_own_group
 
 if sys.platform != "linux":
     raise ImportError("this module is for Linux")
@@ -53,7 +53,7 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
         had_terminal = job.restore_terminal()
     if had_terminal and os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGINT:
         signal_own_group(signal.SIGINT)  # Ctrl-C is meant for the rest of the caller's job too
-    return end_as(status)
+    return exit_like_child(status)
 
 
 class _Sandbox:
@@ -115,7 +115,7 @@ class _Job:
         directory = os.getcwd()
         namespaces = sandbox.open_namespaces(_NAMESPACES)
         _join(sandbox.open_namespaces(["pid"]))  # applies to children only
-        started = StartedProgram()
+        started = ExecStatusPipe()
 
         def become() -> NoReturn:
             try:
@@ -130,9 +130,9 @@ class _Job:
                     os.setsid()
             except OSError as error:
                 started.fail(f"cannot enter the sandbox: {error.strerror}")
-            started.become(program, {}, mask)
+            started.exec_program(program, {}, mask)
 
-        self._pid = forked(become, bound=False)  # the sandbox ends with this process
+        self._pid = fork_child(become, bound=False)  # the sandbox ends with this process
         try:
             started.wait(program)
         except NotStartedError:

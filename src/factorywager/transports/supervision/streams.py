@@ -40,16 +40,16 @@ class ProgramStream(NamedTuple):
     terminal: bool
 
 
-def streams(besides: int | None = None) -> list[ProgramStream]:
+def open_program_streams(besides: int | None = None) -> list[ProgramStream]:
     """The streams for standard output and standard error as they are now; a closed one stays closed.
 
     Args:
         besides: the device number of a terminal that is carried already.
     """
-    return [_stream(numbers) for numbers in _together(besides)]
+    return [_stream(numbers) for numbers in _group_descriptors(besides)]
 
 
-def _together(besides: int | None) -> Iterator[tuple[int, ...]]:
+def _group_descriptors(besides: int | None) -> Iterator[tuple[int, ...]]:
     found: dict[tuple[int, int], list[int]] = {}
     for number in (1, 2):
         with suppress(OSError):
@@ -66,8 +66,8 @@ def _stream(numbers: tuple[int, ...]) -> ProgramStream:
     target = numbers[0]
     if not os.isatty(target):
         outer, inner = os.pipe()
-        _widen(inner)
-        _widen(target)
+        _enlarge_pipe(inner)
+        _enlarge_pipe(target)
         return ProgramStream(numbers, target, inner, outer, False)
     outer, inner = os.openpty()
     modes = termios.tcgetattr(target)
@@ -77,7 +77,7 @@ def _stream(numbers: tuple[int, ...]) -> ProgramStream:
     return ProgramStream(numbers, target, inner, outer, True)
 
 
-def _widen(pipe: int) -> None:
+def _enlarge_pipe(pipe: int) -> None:
     """Have a pipe hold more than 64 KiB, so that its two sides wait for each other less often (fcntl(2))."""
     if sys.platform != "linux":
         return

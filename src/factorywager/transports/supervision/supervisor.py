@@ -1,8 +1,8 @@
 """`Supervisor`: run a program as a child process, transparently to our caller.
 
 Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
-is in our process group; a `Witness` tells them apart.  The program stays in that group, so that the terminal stops,
-continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
+is in our process group; a `SignalWitness` tells them apart.  The program stays in that group, so that the terminal
+stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
 restarted is ended together with its descendants (`CommandTree`).
 """
 
@@ -20,13 +20,13 @@ from typing import Final, NoReturn
 
 from ..launch import Program
 from ..start import is_started
-from .child import FORWARDED, StartedProgram, forked, signal_own_group
+from .child import FORWARDED, ExecStatusPipe, fork_child, signal_own_group
 from .command_tree import CommandTree
-from .relay import STREAM_NAMES, Filter, Relay
-from .renewal import Renewal
-from .streams import ProgramStream, copy_size, is_foreground, streams
+from .relay import STREAM_NAMES, OutputFilter, OutputRelay
+from .renewal import ReloadPolicy
+from .streams import ProgramStream, copy_size, is_foreground, open_program_streams
 from .terminal import TerminalSession
-from .witness import Witness, let_wait
+from .witness import SignalWitness, keep_pending
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -34,7 +34,7 @@ if sys.platform == "win32":
 _BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
 
 _ENDING: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
-_PATIENCE: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
+_KILL_TIMEOUT: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
 
 
 class Supervisor:
@@ -49,7 +49,7 @@ class Supervisor:
     """
 
     def __init__(
-        self, program: Program, make: Callable[[str], Filter] | None = None, renewal: Renewal | None = None
+        self, program: Program, make: Callable[[str], OutputFilter] | None = None, renewal: ReloadPolicy | None = None
     ) -> None:
         self._program = program
         self._make = make
@@ -60,10 +60,10 @@ class Supervisor:
         self._kill_at: float | None = None
         self._session: TerminalSession | None = None
         self._streams: list[ProgramStream] = []
-        self.relays: list[Relay] = []
+        self.relays: list[OutputRelay] = []
         self._watched = 0  # whose changes of state are seen: the program, or the leader of its session
         self._child = 0
-        self._left: list[Relay] = []
+        self._left: list[OutputRelay] = []
 
     def run(self) -> int:
         """Run it; returns how it has ended, as waitpid(2) has it.
@@ -72,20 +72,20 @@ class Supervisor:
             NotStartedError: it cannot be started.
         """
         ignored = {number for number in FORWARDED if signal.getsignal(number) is signal.SIG_IGN}
-        heard = (FORWARDED - ignored) | {signal.SIGCHLD}
+        signals = (FORWARDED - ignored) | {signal.SIGCHLD}
         inherited = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # one that is ignored would leave us no status
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, heard | {signal.SIGTTOU})
-        unhandled = [number for number in heard if signal.getsignal(number) is signal.SIG_DFL]
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | {signal.SIGTTOU})
+        unhandled = [number for number in signals if signal.getsignal(number) is signal.SIG_DFL]
         try:
-            with Witness(heard) as witness:
+            with SignalWitness(signals) as witness:
                 with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
                     self._start(program, mask, inherited is signal.SIG_IGN, witness)
                 for relay in self.relays:
                     relay.start()
                 for number in unhandled:  # see `witness`
-                    signal.signal(number, let_wait)
-                status = self._wait(heard, witness)
-                self._end_descendants(heard)
+                    signal.signal(number, keep_pending)
+                status = self._wait(signals, witness)
+                self._end_descendants(signals)
             self._left = [relay for relay in self.relays if not relay.finish()]
         finally:
             if self._session is not None:
@@ -118,12 +118,12 @@ class Supervisor:
         if self._session is not None and (number := self._session.interrupt):
             signal_own_group(number)
 
-    def carry_on(self) -> None:
+    def relay_in_background(self) -> None:
         """Leave a process behind for what the program has left behind: it writes to our streams, maybe for long."""
         if self._left:
-            forked(self._carry, bound=False)
+            fork_child(self._relay_remaining, bound=False)
 
-    def _carry(self) -> NoReturn:
+    def _relay_remaining(self) -> NoReturn:
         from threading import Thread
 
         threads = [Thread(target=relay.resume) for relay in self._left]
@@ -133,32 +133,32 @@ class Supervisor:
             thread.join()
         os._exit(0)
 
-    def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: Witness) -> None:
+    def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: SignalWitness) -> None:
         where: dict[int, int] = {}
         if self._make is not None:
             whole = is_foreground(0) and os.isatty(1)
             if whole:
                 self._session = TerminalSession()
-                self.relays.append(Relay(self._session.outer, 1, partial(self._make, "the terminal's output")))
+                self.relays.append(OutputRelay(self._session.outer, 1, partial(self._make, "the terminal's output")))
             terminal = os.fstat(1).st_rdev if whole else None
-            for stream in streams(besides=terminal):
+            for stream in open_program_streams(besides=terminal):
                 self._streams.append(stream)
                 make = partial(self._make, STREAM_NAMES[stream.numbers])
-                self.relays.append(Relay(stream.outer, stream.target, make))
+                self.relays.append(OutputRelay(stream.outer, stream.target, make))
                 where.update(dict.fromkeys(stream.numbers, stream.inner))
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         if self._session is not None:
             self._watched, self._child = self._session.start(program, where, mask)
-            witness.end_with_us(self._child)
+            witness.kill_on_parent_exit(self._child)
         else:
-            started = StartedProgram()
+            started = ExecStatusPipe()
 
             def become() -> NoReturn:
-                witness.end_with_us(os.getpid())  # before it is the program, which may do anything at once
-                started.become(program, where, mask)
+                witness.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
+                started.exec_program(program, where, mask)
 
-            self._watched = self._child = forked(become)
+            self._watched = self._child = fork_child(become)
             started.wait(program)
         if self._tree is not None:
             self._tree.set_root(self._child, self._watched)
@@ -167,9 +167,9 @@ class Supervisor:
         for stream in self._streams:
             os.close(stream.inner)
 
-    def _wait(self, heard: Collection[int], witness: Witness) -> int:
+    def _wait(self, signals: Collection[int], witness: SignalWitness) -> int:
         while True:
-            status = self._changed()
+            status = self._poll_status()
             if status is not None:
                 if self._session is not None:
                     self._session.note_end(status)
@@ -178,20 +178,20 @@ class Supervisor:
                 self._renew(self._renewal)
             if self._kill_at is not None and time.monotonic() >= self._kill_at:
                 self._send(signal.SIGKILL)
-            number, sender = _next(heard)
+            number, sender = _wait_for_signal(signals)
             if number != signal.SIGCHLD and not self._is_echo(sender):
                 if number in _ENDING:
                     self.replaced, self._kill_at, self._is_ending = False, None, True  # it is its user who ends it
-                self._hear(number, sender, witness)
+                self._forward_signal(number, sender, witness)
 
     def _is_echo(self, sender: int) -> bool:
         """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
         return self.replaced and self._tree is not None and self._tree.includes(sender)
 
-    def _renew(self, renewal: Renewal) -> None:
+    def _renew(self, renewal: ReloadPolicy) -> None:
         if renewal.restarts:
-            self.replaced, self._kill_at = True, time.monotonic() + _PATIENCE
-            alarm = threading.Timer(_PATIENCE, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
+            self.replaced, self._kill_at = True, time.monotonic() + _KILL_TIMEOUT
+            alarm = threading.Timer(_KILL_TIMEOUT, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
             alarm.daemon = True
             alarm.start()
             if self._session is not None:
@@ -202,7 +202,7 @@ class Supervisor:
         if renewal.restarts:
             self._send(signal.SIGCONT)  # one that is stopped could not end
 
-    def _end_descendants(self, heard: Collection[int]) -> None:
+    def _end_descendants(self, signals: Collection[int]) -> None:
         """End what the program has left behind, unless it has ended of its own accord."""
         if self._tree is None:
             return
@@ -210,20 +210,20 @@ class Supervisor:
             self.replaced, self._is_ending = False, True
 
         def is_impatient() -> bool:
-            if pending := signal.sigpending() & _ENDING & {*heard}:
-                number, sender = _next(pending)
+            if pending := signal.sigpending() & _ENDING & {*signals}:
+                number, sender = _wait_for_signal(pending)
                 if not self._is_echo(sender):
                     self.replaced = False
                     return number == signal.SIGINT
             return False
 
         if self.replaced or self._is_ending:
-            self._tree.end_rest(self._kill_at or time.monotonic() + _PATIENCE, is_impatient)
+            self._tree.end_rest(self._kill_at or time.monotonic() + _KILL_TIMEOUT, is_impatient)
 
-    def _changed(self) -> int | None:
+    def _poll_status(self) -> int | None:
         """The program's status, as waitpid(2) has it, if it has ended."""
         if os.getpid() == 1:
-            self._collect()
+            self._reap_orphans()
         while True:
             try:
                 pid, status = os.waitpid(self._watched, os.WNOHANG | os.WUNTRACED)
@@ -235,7 +235,7 @@ class Supervisor:
                 return status
             self._stop()
 
-    def _collect(self) -> None:
+    def _reap_orphans(self) -> None:
         """Collect the children that process 1 inherits, up to one whose status somebody here waits for."""
         if sys.platform == "darwin":  # there, process 1 is always launchd
             return
@@ -246,7 +246,7 @@ class Supervisor:
                     return
                 os.waitpid(ended.si_pid, 0)
 
-    def _hear(self, number: int, sender: int, witness: Witness) -> None:
+    def _forward_signal(self, number: int, sender: int, witness: SignalWitness) -> None:
         if number == signal.SIGWINCH:
             self._resize()
         if sender in (self._child, self._watched):
@@ -254,7 +254,7 @@ class Supervisor:
         if self._session is not None:
             has_it = number == signal.SIGWINCH and not sender  # the kernel tells it of its own terminal's new size
         else:
-            has_it = witness.has(number)
+            has_it = witness.group_received(number)
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
                 has_it = False  # it may have looked before the new size was there
         if self._tree is not None and (number in (signal.SIGINT, signal.SIGTERM) or (has_it and number in _ENDING)):
@@ -290,9 +290,9 @@ class Supervisor:
             os.kill(self._watched, signal.SIGCONT)
 
 
-def _next(heard: Collection[int]) -> tuple[int, int]:
+def _wait_for_signal(signals: Collection[int]) -> tuple[int, int]:
     """The next signal, and the process that sent it: 0 for the kernel, and always on macOS."""
     if sys.platform == "darwin" or not hasattr(signal, "sigwaitinfo"):
-        return signal.sigwait(heard), 0
-    about = signal.sigwaitinfo(heard)
+        return signal.sigwait(signals), 0
+    about = signal.sigwaitinfo(signals)
     return about.si_signo, about.si_pid if about.si_code in _BY_PROCESS else 0

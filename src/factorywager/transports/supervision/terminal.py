@@ -24,9 +24,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Final, NoReturn
 
-from ..files.descriptor import poller, silence
+from ..files.descriptor import make_poller, redirect_to_null
 from ..launch import Program
-from .child import StartedProgram, end_as, forked
+from .child import ExecStatusPipe, exit_like_child, fork_child
 from .streams import copy_size, is_foreground
 
 if sys.platform == "win32":
@@ -69,21 +69,21 @@ class TerminalSession:
         # gpg's agent asks for passphrases at the terminal that GPG_TTY names, whose keys are read here
         named = {name: inner if value == outer else value for name, value in program.environment.items()}
         program = program._replace(environment=named)
-        started = StartedProgram()
+        started = ExecStatusPipe()
         read, write = os.pipe()
         everything = dict.fromkeys((0, 1, 2), self._inner) | streams
 
         def lead() -> NoReturn:
             os.setsid()
             fcntl.ioctl(self._inner, termios.TIOCSCTTY, 0)
-            child = forked(lambda: self._become(started, program, everything, mask))
+            child = fork_child(lambda: self._become(started, program, everything, mask))
             with suppress(OSError):
                 os.setpgid(child, child)  # by the first of the two
             started.release()
             os.write(write, _PID.pack(child))
             self._lead(child)
 
-        leader = forked(lead)
+        leader = fork_child(lead)
         os.close(write)
         said = os.read(read, _PID.size)
         os.close(read)
@@ -96,19 +96,19 @@ class TerminalSession:
         return leader, self._child
 
     def _become(
-        self, started: StartedProgram, program: Program, streams: dict[int, int], mask: Iterable[int]
+        self, started: ExecStatusPipe, program: Program, streams: dict[int, int], mask: Iterable[int]
     ) -> NoReturn:
         os.setpgid(0, 0)
         os.tcsetpgrp(self._inner, os.getpid())  # SIGTTOU is blocked
-        started.become(program, streams, mask)
+        started.exec_program(program, streams, mask)
 
     def _lead(self, child: int) -> NoReturn:
-        silence(0, 1, 2)
+        redirect_to_null(0, 1, 2)
         os.close(self.outer)
         while True:
             _, status = os.waitpid(child, os.WUNTRACED)
             if not os.WIFSTOPPED(status):
-                os._exit(end_as(status))
+                os._exit(exit_like_child(status))
             os.kill(os.getpid(), signal.SIGSTOP)  # our parent sees it, and stops too
             with suppress(OSError):
                 os.tcsetpgrp(self._inner, child)
@@ -156,13 +156,13 @@ class TerminalSession:
         self.leave()
 
     def _type(self) -> None:
-        ready_within = poller([self._ended, _INPUT])
+        ready_within = make_poller([self._ended, _INPUT])
         while True:
             if self._ended in ready_within(None):
                 return
             if not is_foreground(_INPUT):
                 self._is_raw = False  # the shell has taken it, and has set its own modes
-                poller([self._ended])(_RETRY)
+                make_poller([self._ended])(_RETRY)
                 continue
             if not self._is_raw:
                 self.enter()

@@ -24,8 +24,8 @@ _FOLDER: Final = re.compile(r"run-[0-9a-f]{24}")
 # Microsoft's "Naming Files, Paths, and Namespaces"
 _INVALID: Final = re.compile(r'(?i)[<>:"|?*\x00-\x1f]|[. ]$|^$|^(con|prn|aux|nul|com\d|lpt\d|conin\$|conout\$) *(\.|$)')
 _CLEANER: Final = f"import sys; sys.path.insert(0, sys.argv.pop()); from {__name__} import clean_up; clean_up()"
-_PATIENCE: Final = 2.0  # seconds for a virus scanner to close a file
-_CLEANERS_PATIENCE: Final = 600.0  # seconds for a process that outlives the command to close one
+_DELETE_TIMEOUT: Final = 2.0  # seconds for a virus scanner to close a file
+_CLEANER_TIMEOUT: Final = 600.0  # seconds for a process that outlives the command to close one
 _PAUSE: Final = 0.2  # seconds between two tries
 
 
@@ -37,10 +37,10 @@ class WindowsFolder:
     """
 
     def __init__(self) -> None:
-        from ..detached import start_until_our_end
+        from ..detached import start_tied_to_parent
         from ..files.descriptor import PLAIN
         from ..files.windows_private import create_private_file, create_private_folder
-        from ..processes import IMPORT_PATH, Command, python
+        from ..processes import IMPORT_PATH, Command, python_argv
 
         base = _find_base()
         if base is None:
@@ -52,8 +52,8 @@ class WindowsFolder:
             os.makedirs(base, exist_ok=True)
             # Python from the Microsoft Store redirects this folder, and other programs see only the real path
             self._path = os.path.join(os.path.realpath(base), os.path.basename(self._path))
-            argv = python("-S", "-c", _CLEANER, self._path, IMPORT_PATH)
-            self._cleaner = start_until_our_end(Command(argv, {}, os.environ.get("SYSTEMROOT")))
+            argv = python_argv("-S", "-c", _CLEANER, self._path, IMPORT_PATH)
+            self._cleaner = start_tied_to_parent(Command(argv, {}, os.environ.get("SYSTEMROOT")))
             self._lock = create_private_file(f"{self._path}.lock", delete_on_close=True)
             create_private_folder(self._path)
         except OSError as error:
@@ -93,7 +93,7 @@ class WindowsFolder:
     def close(self) -> None:
         """Delete the folder."""
         try:
-            if not _delete_folder(self._path, _PATIENCE):
+            if not _delete_folder(self._path, _DELETE_TIMEOUT):
                 warn(
                     f"cannot delete {self._path} yet because another process has a file in it open; close that "
                     f"process, and the next `fw run` or `fw edit` will delete the directory",
@@ -124,7 +124,7 @@ def delete_leftovers() -> None:
 def clean_up() -> None:
     """The second process: its standard input ends when its parent does."""
     sys.stdin.buffer.read()
-    _delete_folder(sys.argv[1], _CLEANERS_PATIENCE)
+    _delete_folder(sys.argv[1], _CLEANER_TIMEOUT)
 
 
 def _find_base() -> str | None:

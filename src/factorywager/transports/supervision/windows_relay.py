@@ -19,14 +19,14 @@ assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for o
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from .relay import Filter
+    from .relay import OutputFilter
     from .windows_streams import ShowText
 
 if sys.platform == "win32":
     import _winapi
     import msvcrt
 
-    from .windows_streams import GONE, OutputWriter
+    from .windows_streams import PIPE_CLOSED_ERRORS, OutputWriter
 
 _SIZE: Final = 1 << 16  # bytes in the pipe, and in one read
 _REJECT_REMOTE_CLIENTS: Final = 0x8
@@ -48,7 +48,7 @@ class WindowsRelay:
         is_cut: whether the stream was closed while a process that outlives the program had it.
     """
 
-    def __init__(self, target: int, make: Callable[[], Filter], show: ShowText | None) -> None:
+    def __init__(self, target: int, make: Callable[[], OutputFilter], show: ShowText | None) -> None:
         self.failure: str | None = None
         self.is_cut = False
         self._target = target
@@ -86,7 +86,7 @@ class WindowsRelay:
             _winapi.CloseHandle(self._source)  # a program that still writes gets an error, as from a closed reader
 
     def _filter_chunks(self) -> None:
-        made: Filter | None = None
+        made: OutputFilter | None = None
         for chunk in self._read_chunks():
             if chunk and made is None:
                 made = self._make()
@@ -118,7 +118,7 @@ class WindowsRelay:
             _winapi.PeekNamedPipe(self._source)  # fails if no writer is left
             self.is_cut = True
         except OSError as error:
-            if error.winerror not in GONE:
+            if error.winerror not in PIPE_CLOSED_ERRORS:
                 raise
 
     def _write(self, pieces: Sequence[bytes | memoryview], *, is_last: bool = False) -> bool:
@@ -126,7 +126,7 @@ class WindowsRelay:
         try:
             self._writer.write(b"".join(pieces), is_last=is_last)
         except OSError as error:
-            if error.winerror not in GONE:
+            if error.winerror not in PIPE_CLOSED_ERRORS:
                 reason = (error.strerror or "").lower().rstrip(".")
                 self.failure = f"cannot write to file descriptor {self._target}: {reason}"
             return False

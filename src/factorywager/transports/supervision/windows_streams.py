@@ -16,7 +16,7 @@ if sys.platform == "win32":
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 # The other end of a pipe is closed: ERROR_BROKEN_PIPE, ERROR_NO_DATA, ERROR_PIPE_NOT_CONNECTED.
-GONE: Final = (109, 232, 233)
+PIPE_CLOSED_ERRORS: Final = (109, 232, 233)
 
 _UTF_8: Final = 65001
 

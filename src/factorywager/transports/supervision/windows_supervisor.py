@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
     from ..launch import Program
     from ..start import StartedProcess
-    from .relay import Filter
-    from .renewal import Renewal
+    from .relay import OutputFilter
+    from .renewal import ReloadPolicy
     from .windows_relay import WindowsRelay
     from .windows_streams import ShowText
 
 _POLL: Final = 0.1  # seconds between two checks for changed values
-_PATIENCE: Final = 10.0  # seconds for terminated processes to be gone
+_EXIT_TIMEOUT: Final = 10.0  # seconds for terminated processes to be gone
 
 
 class WindowsSupervisor:
@@ -46,8 +46,8 @@ class WindowsSupervisor:
     def __init__(
         self,
         program: Program,
-        make: Callable[[str], Filter] | None = None,
-        renewal: Renewal | None = None,
+        make: Callable[[str], OutputFilter] | None = None,
+        renewal: ReloadPolicy | None = None,
         show: ShowText | None = None,
     ) -> None:
         self._program = program
@@ -116,7 +116,7 @@ class WindowsSupervisor:
             for relay in self._relays:
                 relay.start()  # without a program, it ends at once
 
-    def _wait_until_due(self, process: StartedProcess, tree: Job, renewal: Renewal) -> int:
+    def _wait_until_due(self, process: StartedProcess, tree: Job, renewal: ReloadPolicy) -> int:
         while not renewal.is_due():
             self._is_interrupted = False  # it has survived any Ctrl-C so far
             if (status := wait_for_exit(process, _POLL)) is not None:
@@ -124,5 +124,5 @@ class WindowsSupervisor:
         self.replaced = True
         tree.end()
         process.kill()  # in case Windows did not admit it to the job
-        tree.wait_until_empty(_PATIENCE)
+        tree.wait_until_empty(_EXIT_TIMEOUT)
         return process.wait()

@@ -20,33 +20,33 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final, NoReturn, Self
 
-from .child import forked, hold_only
+from .child import close_other_descriptors, fork_child
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
-_WORD: Final = struct.Struct("=i")  # the number of a signal; or that of the program, negative
-_PATIENCE: Final = 1.0  # seconds; it does not answer if somebody has stopped it
-_SECOND_LOOK: Final = 0.01  # seconds: a kernel signals one member after the other, and may have begun with us
+_MESSAGE: Final = struct.Struct("=i")  # the number of a signal; or that of the program, negative
+_REPLY_TIMEOUT: Final = 1.0  # seconds; it does not answer if somebody has stopped it
+_RECHECK_DELAY: Final = 0.01  # seconds: a kernel signals one member after the other, and may have begun with us
 
 
-class Witness:
+class SignalWitness:
     """The handle of the helper process. Create it before the program starts, with these signals blocked."""
 
     def __init__(self, signals: Iterable[int]) -> None:
         self._socket, theirs = socket.socketpair()
-        self._pid = forked(lambda: _testify(theirs, signals))
+        self._pid = fork_child(lambda: _run_witness(theirs, signals))
         theirs.close()
 
-    def end_with_us(self, program: int) -> None:
+    def kill_on_parent_exit(self, program: int) -> None:
         """Have it end the program if we are killed."""
-        self._socket.send(_WORD.pack(-program))
+        self._socket.send(_MESSAGE.pack(-program))
 
-    def has(self, number: int) -> bool:
+    def group_received(self, number: int) -> bool:
         """Whether the group has got this signal.  Each one counts once."""
         with suppress(OSError):
-            self._socket.send(_WORD.pack(number))
-            if select.select([self._socket], [], [], _PATIENCE)[0]:
+            self._socket.send(_MESSAGE.pack(number))
+            if select.select([self._socket], [], [], _REPLY_TIMEOUT)[0]:
                 return self._socket.recv(1) == b"y"
         return False
 
@@ -61,21 +61,21 @@ class Witness:
         self._socket.close()
 
 
-def _testify(questions: socket.socket, signals: Iterable[int]) -> NoReturn:
+def _run_witness(questions: socket.socket, signals: Iterable[int]) -> NoReturn:
     """Answer until nobody can ask any more, in a process of its own."""
-    hold_only(questions.fileno())
+    close_other_descriptors(questions.fileno())
     for number in signals:  # macOS forgets one that is ignored, which some are at first, even if it is blocked
-        signal.signal(number, let_wait)
+        signal.signal(number, keep_pending)
     program = 0
-    while word := questions.recv(_WORD.size):
-        (number,) = _WORD.unpack(word)
+    while word := questions.recv(_MESSAGE.size):
+        (number,) = _MESSAGE.unpack(word)
         if number < 0:
             program = -number
             continue
-        there = _has(number)
+        there = _consume_pending(number)
         if not there:
-            time.sleep(_SECOND_LOOK)
-            there = _has(number)
+            time.sleep(_RECHECK_DELAY)
+            there = _consume_pending(number)
         questions.send(b"y" if there else b"n")
     if program:
         with suppress(ProcessLookupError):
@@ -83,9 +83,9 @@ def _testify(questions: socket.socket, signals: Iterable[int]) -> NoReturn:
     os._exit(0)
 
 
-def _has(number: int) -> bool:
+def _consume_pending(number: int) -> bool:
     return number in signal.sigpending() and signal.sigwait({number}) == number
 
 
-def let_wait(number: int, frame: object) -> None:
+def keep_pending(number: int, frame: object) -> None:
     """A no-op handler for blocked signals, so that they stay pending until they are asked for."""

@@ -32,9 +32,9 @@ def run(session: Session, options: Options) -> Result[None]:
     except ModuleNotFoundError as error:
         if error.name is None or not error.name.startswith(("textual", "rich")):
             raise
-        from ...model.installation import with_extra
+        from ...model.installation import format_extra_hint
 
-        raise UnavailableError("the terminal UI requires the Textual package", hint=with_extra("ui")) from None
+        raise UnavailableError("the terminal UI requires the Textual package", hint=format_extra_hint("ui")) from None
     app = OverviewApp(options)
     app.run()
     if app.failure is not None:

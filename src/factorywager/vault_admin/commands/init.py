@@ -12,14 +12,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...cli.options import RehearsedOptions, flag, option
+from ...cli.options import DryRunOptions, flag, option
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...stores.vault.wire import Mode
 from .. import current
-from .passphrases import new_passphrase
-from .status import changed
+from .passphrases import make_passphrase_prompt
+from .status import make_status_result
 
 if TYPE_CHECKING:
     from .documents import VaultStatus
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 MODES: Final = tuple(str(mode) for mode in Mode)
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     mode: str | None = option(
         "--mode", "MODE", "key-file, passphrase or sealed (default: the configured mode, or key-file)", choices=MODES
     )
@@ -44,5 +44,7 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     if options.undo:
         raise ArgumentValueError("--undo needs --move-projects", hint="run `fw vault init --move-projects --undo`")
     mode = Mode(options.mode) if options.mode else session.make_vault(session.settings).access.keys.pin.mode()
-    status = session.run(current.vault(session).init(mode, new_passphrase(session)))
-    return changed(status, f"{options.done('created', 'create')} a vault in {status.path} (key mode: {mode})")
+    status = session.run(current.vault(session).init(mode, make_passphrase_prompt(session)))
+    return make_status_result(
+        status, f"{options.tense('created', 'create')} a vault in {status.path} (key mode: {mode})"
+    )

@@ -7,22 +7,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions
+from ...cli.options import DryRunOptions
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
-from .status import changed
+from .status import make_status_result
 
 if TYPE_CHECKING:
     from .documents import VaultStatus
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     pass
 
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     forgotten = session.run(current.vault(session).lock())
     status = session.run(current.vault(session).status())
-    note = options.done("locked the vault", "lock the vault") if forgotten else "the vault is already locked"
-    return changed(status, note)
+    note = options.tense("locked the vault", "lock the vault") if forgotten else "the vault is already locked"
+    return make_status_result(status, note)

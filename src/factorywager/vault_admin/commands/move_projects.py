@@ -7,7 +7,7 @@ from collections import Counter
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from ...cli.output import shown
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
 from ...model.plurals import format_count
@@ -19,8 +19,8 @@ from ...stores.vault.wire import Mode
 from ...transports.files.private import make_directory
 from ...transports.files.store_changes import mark_change
 from ..project_move import ProjectMove, describe_deletion
-from ..vault import Vault
-from .status import document
+from ..vault import VaultOperations
+from .status import build_status_document
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -33,7 +33,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
     with closing(session.providers.open_split(session.settings)) as store:
         if options.undo and not os.path.isdir(store.directory):
             raise NotFoundError("nothing to undo: no projects were moved to the vault")
-        operations, vault = session.operations_on(store), Vault(session.operations_on(store.vault))
+        operations, vault = session.operations_on(store), VaultOperations(session.operations_on(store.vault))
         status = session.run(vault.status())
         if status.exists and status.mode is not Mode.SEALED and not options.undo:
             raise ConflictError(
@@ -47,11 +47,11 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
         session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {what} from {where}.")
         for service in services:
             verb = "old copies of " if move.is_switched(service) else ""
-            session.output.note(f"  {shown(service)}: {verb}{format_count(counts[service], 'secret')}")
+            session.output.note(f"  {escape_text(service)}: {verb}{format_count(counts[service], 'secret')}")
         if not options.undo:
             session.output.note("Bun cannot read them there. Secrets of all other services stay in the keyring.")
         if options.dry_run:
-            return Result(lambda: document(status))
+            return Result(lambda: build_status_document(status))
         _confirm(session, options)
         if not options.undo:
             remember_keyring(session.settings)  # first: a vault with entries would otherwise compete for the default
@@ -75,7 +75,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
             f"Moved {what}. New projects will use the vault too. Restart programs that use the library.",
             "Undo: fw vault init --move-projects --undo",
         ]
-    return Result(lambda: document(done), note=notes)
+    return Result(lambda: build_status_document(done), note=notes)
 
 
 def _check_store(session: Session, options: Options) -> None:

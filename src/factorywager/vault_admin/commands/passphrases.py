@@ -7,31 +7,31 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...model import Secret
-    from ...stores.vault.keys import Ask
+    from ...stores.vault.keys import PassphrasePrompt
 
 
-def new_passphrase(session: Session) -> Ask | None:
+def make_passphrase_prompt(session: Session) -> PassphrasePrompt | None:
     """Reads a new passphrase from its file, or prompts for it, twice; ``None`` if nothing may be asked."""
     path = session.settings.vault_passphrase_file
     if path:
-        return passphrase_in(session, path)
+        return make_passphrase_reader(session, path)
     if not session.interactive:
         return None
-    return lambda: weighed(session, session.prompts.new_secret("New passphrase"))
+    return lambda: warn_if_weak(session, session.prompts.new_secret("New passphrase"))
 
 
-def passphrase_in(session: Session, path: str) -> Ask:
+def make_passphrase_reader(session: Session, path: str) -> PassphrasePrompt:
     """Reads a new passphrase from a file."""
 
     def read() -> Secret:
-        from ...stores.vault.passphrase_file import passphrase_in
+        from ...stores.vault.passphrase_file import read_passphrase_file
 
-        return weighed(session, passphrase_in(path))
+        return warn_if_weak(session, read_passphrase_file(path))
 
     return read
 
 
-def weighed(session: Session, passphrase: Secret, opened: str = "the vault's files") -> Secret:
+def warn_if_weak(session: Session, passphrase: Secret, opened: str = "the vault's files") -> Secret:
     """The passphrase, with a warning if it can be guessed.
 
     Args:

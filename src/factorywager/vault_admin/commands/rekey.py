@@ -8,31 +8,31 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, file_to_write, option
-from ...cli.output import shown
+from ...cli.options import DryRunOptions, option, parse_output_path
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.terminal.progress import of_steps
+from ...cli.terminal.progress import make_step_progress
 from ...errors import ArgumentValueError
 from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
 from ...stores.vault.wire import Mode
 from .. import current
 from .init import MODES
-from .passphrases import new_passphrase, passphrase_in
-from .status import changed
+from .passphrases import make_passphrase_prompt, make_passphrase_reader
+from .status import make_status_result
 
 if TYPE_CHECKING:
-    from ...stores.vault.keys import Ask
+    from ...stores.vault.keys import PassphrasePrompt
     from .documents import VaultStatus
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     mode: str | None = option("--mode", "MODE", "key-file, passphrase or sealed (default: unchanged)", choices=MODES)
     new_key_file: str | None = option(
         "--new-key-file",
         "FILE",
         "create the new key in FILE, which must not exist yet; implies --mode key-file",
-        read=file_to_write,
+        read=parse_output_path,
     )
     new_passphrase_file: str | None = option(
         "--new-passphrase-file", "FILE", "read the new passphrase from FILE; implies --mode passphrase"
@@ -40,21 +40,21 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
-    mode = _mode(options)
+    mode = _resolve_mode(options)
     ask = _new_passphrase(session, options)
-    with of_steps(session.output) as progress:
+    with make_step_progress(session.output) as progress:
         status = session.run(current.vault(session).rekey(mode, ask, options.new_key_file, progress=progress))
     into = mode or status.mode
-    for line in _to_change(session, options, into):
+    for line in _list_outdated_settings(session, options, into):
         session.output.warning(line)
-    return changed(
+    return make_status_result(
         status,
-        f"{options.done('rekeyed', 'rekey')} the vault in {status.path} (key mode: {into}); earlier copies of the "
+        f"{options.tense('rekeyed', 'rekey')} the vault in {status.path} (key mode: {into}); earlier copies of the "
         f"vault still need the old key",
     )
 
 
-def _mode(options: Options) -> Mode | None:
+def _resolve_mode(options: Options) -> Mode | None:
     """
     Raises:
         ArgumentValueError: the options are for different modes.
@@ -70,14 +70,14 @@ def _mode(options: Options) -> Mode | None:
     return modes.pop() if modes else None
 
 
-def _new_passphrase(session: Session, options: Options) -> Ask | None:
+def _new_passphrase(session: Session, options: Options) -> PassphrasePrompt | None:
     path = options.new_passphrase_file
     if path is None:
-        return new_passphrase(session)
-    return passphrase_in(session, path)
+        return make_passphrase_prompt(session)
+    return make_passphrase_reader(session, path)
 
 
-def _to_change(session: Session, options: Options, mode: Mode | None) -> list[str]:
+def _list_outdated_settings(session: Session, options: Options, mode: Mode | None) -> list[str]:
     """Warnings about settings that no longer fit the vault."""
     settings = session.settings
     lines = []
@@ -93,7 +93,7 @@ def _to_change(session: Session, options: Options, mode: Mode | None) -> list[st
         if setting and mode is not its:
             lines.append(f"unset {variable}: it is not used in {mode} mode")
         elif setting and new and os.path.realpath(setting) != os.path.realpath(new):
-            lines.append(f"set {variable} to {shown(os.path.realpath(new))}: it still points to the old file")
+            lines.append(f"set {variable} to {escape_text(os.path.realpath(new))}: it still points to the old file")
     if settings.vault_mode and settings.vault_mode != mode:
         lines.append(f"set {VAULT_MODE.variable} to {mode}, or the vault will be rejected")
     return lines

@@ -8,42 +8,42 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, flag
-from ...cli.output import shown
+from ...cli.options import DryRunOptions, flag
+from ...cli.output import escape_text
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.terminal.progress import of_steps
+from ...cli.terminal.progress import make_step_progress
 from ...errors import CorruptError
-from ...ledger.sealed import directories, has_vault
+from ...ledger.sealed import has_vault, list_record_directories
 from ...model.home import default_home
-from ...stores.vault.examine import remedy
-from ...stores.vault.salvage import Saved
+from ...stores.vault.examine import suggest_recovery
+from ...stores.vault.salvage import RepairResult
 from .. import current, repairing
 
 if TYPE_CHECKING:
-    from ..repairing import Repaired
+    from ..repairing import RecordsRepairResult
     from .documents import VaultRepair
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     start_anew: bool = flag(
         "--start-anew", help="if the vault cannot be opened at all, set it aside and start an empty one"
     )
 
 
 def run(session: Session, options: Options) -> Result[VaultRepair]:
-    vault, saved = current.vault(session), Saved(0)
+    vault, saved = current.vault(session), RepairResult(0)
     # a user of the system keyring may have records but no vault
-    is_there = has_vault(default_home()) or not directories()
+    is_there = has_vault(default_home()) or not list_record_directories()
     if is_there:
-        with of_steps(session.output) as progress:
+        with make_step_progress(session.output) as progress:
             saved = session.run(vault.repair(start_anew=options.start_anew, progress=progress))
     records = session.run(
         repairing.repair(
             current.operations(session), session.settings, session.providers, start_anew=options.start_anew
         )
     )
-    lines = [*_of_entries(saved), *(line for each in records for line in _of_records(each))]
+    lines = [*_describe_lost_entries(saved), *(line for each in records for line in _describe_lost_records(each))]
     failure = None
     if lines:
         hint = "run `fw vault restore FILE` to restore it from a backup, or recover it from a team file or a remote"
@@ -64,25 +64,28 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
     )
 
 
-def _of_entries(saved: Saved) -> list[str]:
+def _describe_lost_entries(saved: RepairResult) -> list[str]:
     """The losses of the vault, with remedies."""
-    lines = [f"lost: {shown(str(each.ref))}{f' ({remedy(each)})' * bool(each.versions)}" for each in saved.lost]
+    lines = [
+        f"lost: {escape_text(str(each.ref))}{f' ({suggest_recovery(each)})' * bool(each.versions)}"
+        for each in saved.lost
+    ]
     if saved.pages:
         parts = "1 page" if saved.pages == 1 else f"{saved.pages} pages"
         lines.append(f"{parts} of the database cannot be read, so more secrets may be lost than are listed here")
     return lines
 
 
-def _of_records(repaired: Repaired) -> list[str]:
+def _describe_lost_records(repaired: RecordsRepairResult) -> list[str]:
     name, saved, failure = repaired.room.name, repaired.saved, repaired.failure
     if failure is not None:
-        return [f"{name}: {shown(failure.message)}"]
+        return [f"{name}: {escape_text(failure.message)}"]
     if saved is None or saved.aside is None:  # else it was named before, and no user can set it again
         return []
-    return [f"{name}: lost {shown(each.ref.name)}" for each in saved.lost]
+    return [f"{name}: lost {escape_text(each.ref.name)}" for each in saved.lost]
 
 
-def _document(saved: Saved, records: list[Repaired], *, dry_run: bool) -> VaultRepair:
+def _document(saved: RepairResult, records: list[RecordsRepairResult], *, dry_run: bool) -> VaultRepair:
     return {
         "entries": saved.entries,
         "lost": [
@@ -90,6 +93,6 @@ def _document(saved: Saved, records: list[Repaired], *, dry_run: bool) -> VaultR
         ],
         "unreadable_parts": saved.pages,
         "damaged_files": saved.aside,
-        "records": [line for each in records for line in _of_records(each)],
+        "records": [line for each in records for line in _describe_lost_records(each)],
         "dry_run": dry_run,
     }

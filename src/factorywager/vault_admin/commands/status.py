@@ -12,7 +12,7 @@ from ...cli.session import Session
 from .. import current
 
 if TYPE_CHECKING:
-    from ...stores.vault.admin import Status
+    from ...stores.vault.admin import VaultState
     from .documents import VaultStatus
 
 _LABELS: Final = {
@@ -30,18 +30,18 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     status = session.run(current.vault(session).status())
-    rows = [(field, _cell(value)) for field, value in document(status).items()]
+    rows = [(field, _cell(value)) for field, value in build_status_document(status).items()]
     if os.isatty(STDOUT):  # scripts may parse the piped table
         rows = [(_LABELS.get(field, field), cell) for field, cell in rows]
-    return Result(lambda: document(status), table=Table(("FIELD", "VALUE"), rows))
+    return Result(lambda: build_status_document(status), table=Table(("FIELD", "VALUE"), rows))
 
 
-def changed(status: Status, note: str) -> Result[VaultStatus]:
+def make_status_result(status: VaultState, note: str) -> Result[VaultStatus]:
     """The result of a command that changed the vault: what the vault is like now."""
-    return Result(lambda: document(status), note=note)
+    return Result(lambda: build_status_document(status), note=note)
 
 
-def document(status: Status) -> VaultStatus:
+def build_status_document(status: VaultState) -> VaultStatus:
     return {
         "path": status.path,
         "exists": status.exists,

@@ -7,21 +7,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import RehearsedOptions, option
+from ...cli.options import DryRunOptions, option
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.spans import span
+from ...cli.spans import parse_duration_option
 from ...transports.files.store_changes import mark_change
 from .. import current
-from .status import changed
+from .status import make_status_result
 
 if TYPE_CHECKING:
     from .documents import VaultStatus
 
 
-class Options(RehearsedOptions):
+class Options(DryRunOptions):
     span: int = option(
-        "--for", "SPAN", "how long to stay unlocked: 90s, 15m, 8h, 2d (default: 8h)", read=span, default=8 * 3600
+        "--for",
+        "SPAN",
+        "how long to stay unlocked: 90s, 15m, 8h, 2d (default: 8h)",
+        read=parse_duration_option,
+        default=8 * 3600,
     )
 
 
@@ -29,4 +33,4 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     status = session.run(current.vault(session).unlock(options.span))
     if not options.dry_run:
         mark_change()  # a shell's hook could not read the project's values before
-    return changed(status, f"{options.done('unlocked', 'unlock')} the vault for {options.span:,} seconds")
+    return make_status_result(status, f"{options.tense('unlocked', 'unlock')} the vault for {options.span:,} seconds")

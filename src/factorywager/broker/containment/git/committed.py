@@ -8,10 +8,10 @@ from contextlib import suppress
 from io import BytesIO
 
 from ....errors import FactoryWagerError
-from ....transports.repositories import top_of
+from ....transports.repositories import find_worktree_root
 from ..untrusted import read_file
-from .config import Git, find_git
-from .layout import Repository, find_repository
+from .config import GitRunner, find_git
+from .layout import RepositoryLayout, find_repository
 
 
 def compare_with_head(paths: Iterable[str], root: str, home: str) -> dict[str, bool]:
@@ -24,11 +24,11 @@ def compare_with_head(paths: Iterable[str], root: str, home: str) -> dict[str, b
     """
     by_top: dict[str, list[str]] = {}
     for path in paths:
-        if "\n" not in path and (top := top_of(os.path.dirname(path))):
+        if "\n" not in path and (top := find_worktree_root(os.path.dirname(path))):
             by_top.setdefault(top, []).append(path)
     if not by_top or (program := find_git(root)) is None:
         return {}
-    git, found = Git(program), {}
+    git, found = GitRunner(program), {}
     for top, files in by_top.items():
         with suppress(FactoryWagerError):  # then nothing counts as committed
             if repository := find_repository(git, top, home):
@@ -38,7 +38,7 @@ def compare_with_head(paths: Iterable[str], root: str, home: str) -> dict[str, b
     return found
 
 
-def _read_blobs(git: Git, repository: Repository, paths: Sequence[str]) -> Iterator[tuple[str, bytes]]:
+def _read_blobs(git: GitRunner, repository: RepositoryLayout, paths: Sequence[str]) -> Iterator[tuple[str, bytes]]:
     names = os.fsencode("".join(f"HEAD:{os.path.relpath(path, repository.top)}\n" for path in paths))
     words = ("cat-file", "--batch=%(objectsize)")
     output = BytesIO(git.run(*words, directory="/", environment={"GIT_DIR": repository.own}, given=names).output)

@@ -11,15 +11,15 @@ from typing import Final
 
 from ....errors import PlatformError
 from ....flow import Deadline
-from ....formats.classification import suspect
-from ....transports.processes import Command, Finished, Run, find
+from ....formats.classification import find_suspicion
+from ....transports.processes import Command, ProcessResult, RunProcess, find_program
 
-Config = dict[str, list[str]]  # the values of each key; in a set of changes, none means that the key is removed
+GitSettings = dict[str, list[str]]  # the values of each key; in a set of changes, none means that the key is removed
 
 _SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/local/bin"
 _ISOLATED: Final = {"GIT_DIR": os.devnull, "GIT_CONFIG_NOSYSTEM": "1", "GIT_CONFIG_GLOBAL": os.devnull}
 _OFFLINE: Final = {"GIT_NO_LAZY_FETCH": "1", "GIT_ALLOW_PROTOCOL": "none"}  # a partial clone would run ssh
-_SECONDS: Final = 30.0
+_TIMEOUT: Final = 30.0
 
 
 @cache
@@ -27,22 +27,24 @@ def find_git(root: str) -> str | None:
     """Return a git executable that a command which can write to `root` has not planted, if there is one."""
     places = [each for each in os.get_exec_path() if not f"{os.path.realpath(each)}/".startswith(f"{root}/")]
     try:
-        return os.path.realpath(find("git", {"PATH": ":".join([_SYSTEM_PATH, *places])}))
+        return os.path.realpath(find_program("git", {"PATH": ":".join([_SYSTEM_PATH, *places])}))
     except PlatformError:
         return None
 
 
-class Git:
+class GitRunner:
     """Runs one git executable."""
 
     def __init__(self, program: str) -> None:
         self._program = program
 
-    def run(self, *words: str, directory: str, environment: Mapping[str, str], given: bytes | None = None) -> Finished:
+    def run(
+        self, *words: str, directory: str, environment: Mapping[str, str], given: bytes | None = None
+    ) -> ProcessResult:
         command = Command([self._program, "-c", "core.fsmonitor=false", *words], {**environment, **_OFFLINE}, directory)
-        return Run(command, Deadline(_SECONDS), given=given, longest=1 << 28).perform()
+        return RunProcess(command, Deadline(_TIMEOUT), given=given, longest=1 << 28).perform()
 
-    def parse_config(self, data: bytes | None) -> Config | None:
+    def parse_config(self, data: bytes | None) -> GitSettings | None:
         """Return a file's settings without following its includes, or ``None`` if it is invalid."""
         if not data:
             return None if data is None else {}
@@ -50,7 +52,7 @@ class Git:
         done = self.run(*words, directory="/", environment=_ISOLATED, given=data)
         return None if done.status else group_settings(os.fsdecode(done.output).split("\0")[:-1])
 
-    def edit_config(self, data: bytes, changes: Config) -> bytes:
+    def edit_config(self, data: bytes, changes: GitSettings) -> bytes:
         """Return a file with these changes, and with its comments.
 
         Raises:
@@ -72,21 +74,21 @@ class Git:
         return data
 
 
-def group_settings(lines: Iterable[str]) -> Config:
+def group_settings(lines: Iterable[str]) -> GitSettings:
     """Return the settings in the entries of ``git config --null --list``."""
-    config: Config = {}
+    config: GitSettings = {}
     for line in lines:
         key, has_value, value = line.partition("\n")
         config.setdefault(key, []).append(value if has_value else "true")
     return config
 
 
-def list_changes(before: Config, after: Config) -> Config:
+def list_changes(before: GitSettings, after: GitSettings) -> GitSettings:
     """Return the keys that differ, with their new values."""
     return {key: after.get(key, []) for key in {**before, **after} if before.get(key, []) != after.get(key, [])}
 
 
-def format_config(config: Config) -> bytes:
+def format_config(config: GitSettings) -> bytes:
     """Return a file with these settings (git-config(1), "Syntax")."""
     lines = []
     for key, values in config.items():
@@ -97,11 +99,11 @@ def format_config(config: Config) -> bytes:
     return os.fsencode("".join(lines))
 
 
-def format_commands(changes: Config, *options: str) -> str:
+def format_commands(changes: GitSettings, *options: str) -> str:
     """Return the shell command that makes these changes. A value that looks like a secret is replaced by VALUE."""
     commands = []
     for key, values in changes.items():
-        shown = ["VALUE" if suspect(key, value) else value for value in values]
+        shown = ["VALUE" if find_suspicion(key, value) else value for value in values]
         commands += [f"git config {join([*options, *words])}" for words in _list_edits(key, shown)]
     return " && ".join(commands)
 

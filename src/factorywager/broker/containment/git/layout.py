@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 from typing import NamedTuple
 
-from ....transports.repositories import top_of
+from ....transports.repositories import find_worktree_root
 from ..mounts import contains_path
 from ..untrusted import list_names, read_file
-from .config import Git
+from .config import GitRunner
 
 
-class Repository(NamedTuple):
+class RepositoryLayout(NamedTuple):
     """The real paths of a repository.
 
     Attributes:
@@ -25,12 +25,12 @@ class Repository(NamedTuple):
     common: str
 
 
-def find_repository(git: Git, root: str, home: str) -> Repository | None:
+def find_repository(git: GitRunner, root: str, home: str) -> RepositoryLayout | None:
     """Return the repository that the sandbox of a project shows.
 
     A ``.git`` file counts only if its target points back, or it could expose any repository on the machine.
     """
-    top = top_of(root)
+    top = find_worktree_root(root)
     if top is None or contains_path(top, home):  # such as a repository of dotfiles
         return None
     entry = f"{top}/.git"
@@ -38,13 +38,17 @@ def find_repository(git: Git, root: str, home: str) -> Repository | None:
     if not os.path.isfile(f"{own}/HEAD"):
         return None
     if own == entry:
-        return Repository(top, own, own)
+        return RepositoryLayout(top, own, own)
     common = read_pointer(f"{own}/commondir")
     if common is not None:
         is_linked = os.path.dirname(own) == f"{common}/worktrees" and read_pointer(f"{own}/gitdir") == entry
-        return Repository(top, own, common) if is_linked else None
+        return RepositoryLayout(top, own, common) if is_linked else None
     trees = (git.parse_config(read_file(os.path.realpath(f"{own}/config"))) or {}).get("core.worktree", ())
-    return Repository(top, own, own) if top in (os.path.realpath(os.path.join(own, each)) for each in trees) else None
+    return (
+        RepositoryLayout(top, own, own)
+        if top in (os.path.realpath(os.path.join(own, each)) for each in trees)
+        else None
+    )
 
 
 def read_pointer(path: str) -> str | None:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from ..mounts import contains_path
-from .config import Config
+from .config import GitSettings
 
 # `*` stands for a subsection. See git-config(1).
 _ANY_VALUE: Final = re.compile(
@@ -34,7 +34,7 @@ _REMOTES: Final = ("branch.*.remote", "branch.*.pushremote", "remote.pushdefault
 _NETWORK_URL: Final = re.compile(r"(https?|ssh|git)://[\w\[]\S*|(\w[\w.-]*@)?\w[\w.-]*:(?!:|//)\S+", re.ASCII)
 
 
-class Policy:
+class GitConfigPolicy:
     """Decides which changes are harmless.
 
     Args:
@@ -45,7 +45,7 @@ class Policy:
     def __init__(self, searched: Sequence[str], writable: Sequence[str]) -> None:
         self._searched, self._writable = searched, writable
 
-    def select_harmless(self, git_directory: str, current: Config, changes: Config) -> Config:
+    def select_harmless(self, git_directory: str, current: GitSettings, changes: GitSettings) -> GitSettings:
         """Return those changes to a repository's current settings that may apply outside."""
         harmless = {
             key: values

@@ -1,4 +1,4 @@
-"""`PrivateCopy`: the configuration and hooks of one git directory, as sandboxed commands see them.
+"""`PrivateGitCopy`: the configuration and hooks of one git directory, as sandboxed commands see them.
 
 Git replaces its configuration by renaming a lock file. Inside, that fails on a mount point. Outside, it removes the
 sandbox's mount, which exposes the real file. But git follows a symbolic link before it locks. So while a sandbox runs,
@@ -20,32 +20,32 @@ from ....model.digests import sha256
 from .. import untrusted
 from ..mounts import Mounts
 from ..state import SharedState
-from .config import Config, Git, format_commands, format_path, list_changes
-from .policy import Policy
+from .config import GitRunner, GitSettings, format_commands, format_path, list_changes
+from .policy import GitConfigPolicy
 
 FOLDER: Final = "factorywager"
-_TARGET: Final = f"{FOLDER}/config"
-_WAIT: Final = 5.0  # seconds for git's own lock
+_LINK_TARGET: Final = f"{FOLDER}/config"
+_LOCK_TIMEOUT: Final = 5.0  # seconds for git's own lock
 
 
 def locate_config(git_directory: str) -> str:
     """Return the path of the real configuration file."""
     with suppress(OSError):
-        if os.readlink(f"{git_directory}/config") == _TARGET:
-            return f"{git_directory}/{_TARGET}"
+        if os.readlink(f"{git_directory}/config") == _LINK_TARGET:
+            return f"{git_directory}/{_LINK_TARGET}"
     return f"{git_directory}/config"
 
 
-class PrivateCopy:
+class PrivateGitCopy:
     """A git directory's private configuration and hooks.
 
     All sandboxes share the copy, and changes that were not applied outside stay in it.
     """
 
-    def __init__(self, git: Git, policy: Policy, git_directory: str) -> None:
+    def __init__(self, git: GitRunner, policy: GitConfigPolicy, git_directory: str) -> None:
         self._git, self._policy, self._directory = git, policy, git_directory
         self._state = SharedState(git_directory, "git")
-        self._config = f"{self._state.directory}/{_TARGET}"
+        self._config = f"{self._state.directory}/{_LINK_TARGET}"
         self._hooks = f"{self._state.directory}/hooks"
 
     def attach(self, mounts: Mounts) -> list[str]:
@@ -83,7 +83,7 @@ class PrivateCopy:
 
     def _create_link(self) -> bool:
         """Return whether the link is there. A read-only file system, or one without links, cannot have it."""
-        path, moved = f"{self._directory}/config", f"{self._directory}/{_TARGET}"
+        path, moved = f"{self._directory}/config", f"{self._directory}/{_LINK_TARGET}"
         if locate_config(self._directory) == moved:
             return stat.S_ISREG(untrusted.read_mode(moved))
         if not stat.S_ISREG(untrusted.read_mode(path)):
@@ -94,7 +94,7 @@ class PrivateCopy:
                     untrusted.remove_file(moved)
                     os.link(name, name, src_dir_fd=top, dst_dir_fd=folder, follow_symlinks=False)
                     untrusted.remove_file(f"{moved}.link")
-                    os.symlink(_TARGET, f"{name}.link", dir_fd=folder)
+                    os.symlink(_LINK_TARGET, f"{name}.link", dir_fd=folder)
                     os.rename(f"{name}.link", name, src_dir_fd=folder, dst_dir_fd=top)
         except OSError:
             untrusted.remove_file(moved)
@@ -103,7 +103,7 @@ class PrivateCopy:
         return True
 
     def _remove_link(self) -> None:
-        path, moved = f"{self._directory}/config", f"{self._directory}/{_TARGET}"
+        path, moved = f"{self._directory}/config", f"{self._directory}/{_LINK_TARGET}"
         if locate_config(self._directory) == moved:
             with _lock_file(moved), untrusted.open_parent(moved) as (folder, name):
                 with untrusted.open_parent(path) as (top, _):
@@ -117,7 +117,7 @@ class PrivateCopy:
         git, record, path = self._git, self._state.record, locate_config(self._directory)
         if not stat.S_ISREG(mode := untrusted.read_mode(path)):
             return []
-        base: Config = record.get("config", {})
+        base: GitSettings = record.get("config", {})
         copied = untrusted.read_file(self._config)
         copy, warnings = git.parse_config(copied), []
         if copy is None and untrusted.read_mode(self._config):
@@ -146,7 +146,9 @@ class PrivateCopy:
         record["held"] = held
         return [*warnings, *self._describe_changes(real, harmless, new, conflicts)]
 
-    def _describe_changes(self, real: Config, harmless: Config, held: Config, conflicts: Config) -> Iterator[str]:
+    def _describe_changes(
+        self, real: GitSettings, harmless: GitSettings, held: GitSettings, conflicts: GitSettings
+    ) -> Iterator[str]:
         options = ("--file", f"{self._directory}/config")
         for key, values in harmless.items():
             if values and (key.endswith(".pushurl") or (key.endswith(".url") and key in real)):
@@ -228,7 +230,7 @@ def _copy_entry(source: str, target: str) -> None:
 @contextmanager
 def _lock_file(path: str) -> Iterator[None]:
     """Hold git's own lock on a file."""
-    limit = time.monotonic() + _WAIT
+    limit = time.monotonic() + _LOCK_TIMEOUT
     with untrusted.open_parent(f"{path}.lock") as (directory, name):
         while True:
             try:

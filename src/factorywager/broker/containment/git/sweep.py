@@ -14,24 +14,24 @@ from typing import Any
 
 from ....errors import PlatformError
 from .. import untrusted
-from ..tree import Tree
-from .config import Git, format_path, list_changes
+from ..tree import ScannedTree
+from .config import GitRunner, format_path, list_changes
 from .layout import read_pointer
-from .policy import Policy
+from .policy import GitConfigPolicy
 from .private_copy import FOLDER, hash_entry, locate_config
 
 
-class Sweep:
+class GitSweeper:
     """Compares git's files with a snapshot, and disables changes that could make git run programs."""
 
-    def __init__(self, git: Git | None, policy: Policy) -> None:
+    def __init__(self, git: GitRunner | None, policy: GitConfigPolicy) -> None:
         self._git, self._policy = git, policy
 
-    def take_snapshot(self, tree: Tree, covered: Collection[str]) -> dict[str, Any]:
+    def take_snapshot(self, tree: ScannedTree, covered: Collection[str]) -> dict[str, Any]:
         """Record what git would use now.
 
         Args:
-            covered: the git directories that have a `PrivateCopy`, whose real files only the user can change.
+            covered: the git directories that have a `PrivateGitCopy`, whose real files only the user can change.
         """
         snapshot: dict[str, Any] = {path: read_pointer(path) for path in tree.pointers}
         for directory in tree.git_directories:
@@ -44,7 +44,7 @@ class Sweep:
                 snapshot |= {f"inode {path}": _read_inode(path) for path in _list_covered(directory)}
         return snapshot
 
-    def disable_changes(self, tree: Tree, snapshot: dict[str, Any]) -> Iterator[str]:
+    def disable_changes(self, tree: ScannedTree, snapshot: dict[str, Any]) -> Iterator[str]:
         """Disable what is new since the snapshot and not harmless, and yield a warning for each file."""
         for path in tree.pointers:
             if (target := read_pointer(path)) not in (None, snapshot.get(path), *tree.git_directories):
@@ -118,7 +118,9 @@ def _list_hooks(directory: str) -> list[str]:
     if stat.S_ISLNK(mode := untrusted.read_mode(hooks)) or (stat.S_ISDIR(mode) and not os.access(hooks, os.R_OK)):
         return [hooks]
     return [
-        f"{hooks}/{name}" for name in untrusted.list_names(hooks) if not name.endswith((".sample", untrusted.ASIDE))
+        f"{hooks}/{name}"
+        for name in untrusted.list_names(hooks)
+        if not name.endswith((".sample", untrusted.ASIDE_SUFFIX))
     ]
 
 

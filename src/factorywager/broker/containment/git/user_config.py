@@ -7,34 +7,40 @@ import re
 from contextlib import suppress
 from typing import Any, Final
 
-from ....formats.classification import suspect
+from ....formats.classification import find_suspicion
 from .. import untrusted
 from ..mounts import Mounts, contains_path, list_private_directories
-from .config import Config, Git, format_commands, format_config, group_settings, list_changes
+from .config import GitRunner, GitSettings, format_commands, format_config, group_settings, list_changes
 
 # Other sections belong to other tools, which keep tokens there, or need a network or keys that the sandbox lacks.
-_COPIED: Final = re.compile(
+_COPIED_KEYS: Final = re.compile(
     r"(add|advice|alias|am|apply|author|blame|branch|checkout|clean|clone|color|column|commit|committer|core|diff|"
     r"feature|fetch|filter|format|gc|grep|help|i18n|index|init|log|merge|notes|pack|pretty|protocol|pull|push|rebase|"
     r"remote|rerere|revert|safe|stash|status|submodule|tag|transfer|url|user|versionsort|worktree)\..*",
     re.DOTALL,
 )
-_SKIPPED: Final = re.compile(
+_SKIPPED_KEYS: Final = re.compile(
     r"core\.(askpass|fsmonitor|gitproxy|pager|sshcommand)|.*\.(gpgsign|forcesignannotated|signingkey|proxy)"
 )
 _LOGIN: Final = re.compile(r"://[^/\s]*@|^url\.[^/]*@|(?i:authorization:)")  # also matches a rewrite to SSH
 # Our own helper answers with placeholders. An empty value resets the list of helpers.
 _OWN_HELPER: Final = re.compile(r"(factorywager|\S*git-credential-factorywager)?")
-_FILES: Final = ("core.excludesfile", "core.attributesfile", "core.hookspath", "commit.template", "init.templatedir")
-_READING: Final = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "GIT_CONFIG_SYSTEM", "GIT_CONFIG_NOSYSTEM")
+_PATH_KEYS: Final = (
+    "core.excludesfile",
+    "core.attributesfile",
+    "core.hookspath",
+    "commit.template",
+    "init.templatedir",
+)
+_CONFIG_VARIABLES: Final = ("HOME", "XDG_CONFIG_HOME", "GIT_CONFIG_GLOBAL", "GIT_CONFIG_SYSTEM", "GIT_CONFIG_NOSYSTEM")
 
 
 def select_environment() -> dict[str, str]:
     """Return the variables that tell git where the user's settings are."""
-    return {name: os.environ[name] for name in _READING if name in os.environ}
+    return {name: os.environ[name] for name in _CONFIG_VARIABLES if name in os.environ}
 
 
-def read_settings(git: Git, directory: str) -> list[tuple[str, str, str]]:
+def read_settings(git: GitRunner, directory: str) -> list[tuple[str, str, str]]:
     """Return the scope, the file and the entry of each setting that git uses in a directory."""
     words = ("config", "--null", "--list", "--includes", "--show-scope", "--show-origin")
     fields = os.fsdecode(git.run(*words, directory=directory, environment=select_environment()).output).split("\0")
@@ -42,17 +48,17 @@ def read_settings(git: Git, directory: str) -> list[tuple[str, str, str]]:
     return [*zip(fields[::3], files, fields[2::3], strict=False)]
 
 
-def select_user_settings(settings: list[tuple[str, str, str]]) -> Config:
+def select_user_settings(settings: list[tuple[str, str, str]]) -> GitSettings:
     """Return the user's and the system's settings, without credentials."""
     entries = [entry for scope, _, entry in settings if scope in ("system", "global")]
     return group_settings(entry for entry in entries if _is_copied(*entry.partition("\n")[::2]))
 
 
-def show_user_files(mounts: Mounts, config: Config, home: str) -> None:
+def show_user_files(mounts: Mounts, config: GitSettings, home: str) -> None:
     """Show the files that the settings name, such as the global ignore file, read-only."""
     folder = os.path.join(os.environ.get("XDG_CONFIG_HOME") or f"{home}/.config", "git")
     named = {"core.excludesfile": [f"{folder}/ignore"], "core.attributesfile": [f"{folder}/attributes"], **config}
-    for key in _FILES:
+    for key in _PATH_KEYS:
         for value in named.get(key, [])[-1:]:
             path = os.path.normpath(home + value[1:] if value.startswith("~/") else value)
             real = os.path.realpath(path)
@@ -63,7 +69,7 @@ def show_user_files(mounts: Mounts, config: Config, home: str) -> None:
                 mounts.add(path, ("--ro-bind", real, path))
 
 
-def sync_user_config(git: Git, path: str, record: dict[str, Any], config: Config) -> list[str]:
+def sync_user_config(git: GitRunner, path: str, record: dict[str, Any], config: GitSettings) -> list[str]:
     """Write the sandbox's file, keeping what ``git config --global`` changed there. Return a note about new changes."""
     data = untrusted.read_file(path)
     found = git.parse_config(data)
@@ -90,12 +96,12 @@ def _is_copied(key: str, value: str) -> bool:
         return False
     if key.startswith("credential."):
         return key.endswith(".usehttppath") or (key.endswith(".helper") and bool(_OWN_HELPER.fullmatch(value)))
-    if key.startswith(("user.name", "user.email", *_FILES)):
+    if key.startswith(("user.name", "user.email", *_PATH_KEYS)):
         return True
-    return bool(_COPIED.fullmatch(key)) and not _SKIPPED.fullmatch(key) and not _has_secret(key, value)
+    return bool(_COPIED_KEYS.fullmatch(key)) and not _SKIPPED_KEYS.fullmatch(key) and not _has_secret(key, value)
 
 
 def _has_secret(key: str, value: str) -> bool:
     """Whether the value, or a word in a command such as an alias, looks like a secret."""
     words = [word.rpartition("=")[::2] for word in re.split(r"""[\s'"]+""", f"{key} {value}") if len(word) > 15]
-    return bool(suspect(key, value)) or any(suspect(name, text) for name, text in words)
+    return bool(find_suspicion(key, value)) or any(find_suspicion(name, text) for name, text in words)

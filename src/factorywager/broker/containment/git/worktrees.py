@@ -8,7 +8,7 @@ from shlex import quote
 
 from .. import untrusted
 from ..mounts import Mounts
-from ..storage import Storage
+from ..storage import SandboxStorage
 from .layout import list_worktrees, read_pointer
 
 
@@ -22,7 +22,7 @@ def show_worktrees(mounts: Mounts, common: str) -> None:
                 mounts.protect(f"{directory}/{name}")
 
 
-def keep_worktrees(storage: Storage, common: str) -> tuple[list[str], list[str]]:
+def keep_worktrees(storage: SandboxStorage, common: str) -> tuple[list[str], list[str]]:
     """Lock the worktrees that exist only in the sandbox. Return their paths, and a note about each new one."""
     paths, notes = [], []
     for directory, path in list_worktrees(common).items():

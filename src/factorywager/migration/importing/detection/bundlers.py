@@ -6,8 +6,8 @@ import os
 import re
 from typing import Final
 
-from .paths import Source
-from .tree import Caveat, Use, join_paths
+from .paths import SourceFile
+from .tree import Caveat, LoaderUse, join_paths
 
 _DEFINES: Final = r"\bdefine[\"']?\s*[:=]\s*|\b(?:(?:Define|Environment)Plugin|(?<![.\w])(?:replace|define))\s*(?=\()"
 _NEXT_DEFINES: Final = r"\b(?:env|publicRuntimeConfig)\s*:\s*"
@@ -24,15 +24,15 @@ _BUNDLED: Final = Caveat(
 )
 
 
-def find_bundler_uses(source: Source) -> list[Use]:
+def find_bundler_uses(source: SourceFile) -> list[LoaderUse]:
     """A caveat for the dotenv files beside and above a source file, if it bundles the environment."""
     if not _bundles_environment(source):
         return []
     folders = source.tree.list_parents(source.folder)
-    return [Use("", source.path, tuple(path for each in folders for path in join_paths(each, ["*"])), _BUNDLED)]
+    return [LoaderUse("", source.path, tuple(path for each in folders for path in join_paths(each, ["*"])), _BUNDLED)]
 
 
-def _bundles_environment(source: Source) -> bool:
+def _bundles_environment(source: SourceFile) -> bool:
     if source.has(r"EnvironmentPlugin\(\s*[\"']all[\"']\s*\)"):  # vite-plugin-environment
         return True
     is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))

@@ -9,8 +9,8 @@ from typing import Final
 
 from ....project.dotenv.loaders import LOADERS, UNKNOWN
 from .bundlers import find_bundler_uses
-from .paths import Source, read_expression
-from .tree import Caveat, Use, join_paths
+from .paths import SourceFile, read_expression
+from .tree import Caveat, LoaderUse, join_paths
 
 MODE_FILES: Final = (".env", ".env.*")
 STANDARD_FILES: Final = (
@@ -19,7 +19,7 @@ STANDARD_FILES: Final = (
     *(f".env.{mode}{local}" for mode in ("development", "test", "production") for local in ("", ".local")),
 )
 
-_Found = Iterator[tuple[str, tuple[str, ...]]]
+_LoaderCalls = Iterator[tuple[str, tuple[str, ...]]]
 
 # Each alternative is searched on its own: a pattern that begins with a literal is many times faster.
 _HINTS: Final = (
@@ -43,7 +43,7 @@ LANGUAGES: Final[Mapping[str, str]] = {
     "rs": "rust",
 }
 
-_OPENS: Final = (
+_FILE_CALLS: Final = (
     r"(?:read|write)(?:Text)?File(?:Sync)?|\bset_key"
     r"|\b(?:f?open|file_(?:get|put)_contents|File\.(?:read\w*|write|foreach)|os\.\w*(?:Open|File))"
 )
@@ -68,23 +68,28 @@ def may_load(language: str, raw: bytes) -> bool:
     return any(hint.search(raw) for hint in _HINTS) or any(word in raw for word in _WORDS.get(language, ()))
 
 
-def find_code_uses(language: str, source: Source) -> list[Use]:
+def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:
     """The loaders that a source file calls.  A use without paths is a library that is imported but loads no file."""
-    uses = [Use(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
+    uses = [LoaderUse(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
     if language != "node" and source.has(_OVERRIDES):
         known = [use for use in uses if not LOADERS[use.loader].overrides]
         uses += [use._replace(caveat=_OVERRIDDEN) for use in known]
         uses += [use._replace(caveat=_UNEXPANDED) for use in known if not LOADERS[use.loader].expands]
     if any(use.paths for use in uses):
         if not source.has(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
-            calls = [*source.find_calls(_OPENS), *re.findall(r"(?m)^(.{0,200})\.(?:read|write)_text\(", source.text)]
-            uses.append(Use(UNKNOWN, source.path, tuple(path for call in calls for path in source.locate_named(call))))
+            calls = [
+                *source.find_calls(_FILE_CALLS),
+                *re.findall(r"(?m)^(.{0,200})\.(?:read|write)_text\(", source.text),
+            ]
+            uses.append(
+                LoaderUse(UNKNOWN, source.path, tuple(path for call in calls for path in source.locate_named(call)))
+            )
     elif language == "node" and source.has(r"""\bBun\.\w|from ["']bun[:"']"""):
-        uses.append(Use("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
+        uses.append(LoaderUse("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
     elif not uses and not is_test_file(source.path) and source.has(_IMPORTS_DOTENV):
         usual = {"node": "dotenv", "python": "python-dotenv", "ruby": "ruby-dotenv"}.get(language, UNKNOWN)
         loader = usual if source.has(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
-        uses.append(Use(loader, source.path, source.locate_argument(""), weak=True))
+        uses.append(LoaderUse(loader, source.path, source.locate_argument(""), weak=True))
     return uses + (find_bundler_uses(source) if language == "node" else [])
 
 
@@ -105,14 +110,14 @@ def _is_on(arguments: str, name: str) -> bool:
     return (_read_option(arguments, name) or "false").strip() not in ("false", "False")
 
 
-def _locate_option(source: Source, arguments: str, name: str) -> tuple[str, ...]:
+def _locate_option(source: SourceFile, arguments: str, name: str) -> tuple[str, ...]:
     value = _read_option(arguments, name)
     if value is None and re.fullmatch(r"\w+", arguments.strip()):
         value = arguments
     return source.locate_default(".env") if value is None else source.locate_argument(value)
 
 
-def _find_bindings(source: Source, module: str, function: str) -> str | None:
+def _find_bindings(source: SourceFile, module: str, function: str) -> str | None:
     """A pattern for the calls of a module's function, under any name; ``None`` if the module is not imported."""
     quoted = rf"""["'](?:npm:|[^"'\n]{{0,200}}node_modules/)?(?:{module})["']"""
     if not source.has(rf"(?:from|import|require)\s*\(?\s*{quoted}"):
@@ -128,7 +133,7 @@ def _find_bindings(source: Source, module: str, function: str) -> str | None:
     return "|".join(names)
 
 
-def _find_node(source: Source) -> _Found:
+def _find_node(source: SourceFile) -> _LoaderCalls:
     expands = source.has(r"""["']dotenv-expand["']""")
     plain = "dotenv-expand" if expands else "dotenv"
     for found in re.finditer(r"""["'](@dotenvx/dotenvx|dotenv(?:-\w+)?)/(?:config|load)(?:\.js)?["']""", source.text):
@@ -157,7 +162,7 @@ def _find_node(source: Source) -> _Found:
     yield from _find_node_frameworks(source)
 
 
-def _find_node_frameworks(source: Source) -> _Found:
+def _find_node_frameworks(source: SourceFile) -> _LoaderCalls:
     for arguments in source.find_calls(r"\bloadEnvFile"):
         if source.has(r"process\.loadEnvFile|[\"'](?:node:)?process[\"']"):
             yield "node", source.locate_argument(arguments) if arguments.strip() else source.locate_default(".env")
@@ -181,11 +186,11 @@ def _find_node_frameworks(source: Source) -> _Found:
         yield loader, source.locate_argument("")
 
 
-def _locate_all(source: Source, folder: str, names: tuple[str, ...]) -> tuple[str, ...]:
+def _locate_all(source: SourceFile, folder: str, names: tuple[str, ...]) -> tuple[str, ...]:
     return join_paths(os.path.dirname(source.locate_in(folder, ".env*")[0]), names)
 
 
-def _locate_python(source: Source, arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
+def _locate_python(source: SourceFile, arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
     if found := re.search(r"find_dotenv\((?:\s*(?:filename=)?[\"']([\w.-]+))?", arguments):
         return source.tree.find_upward(source.folder, found[1] or ".env")
     first = re.sub(r"\b(?:verbose|override|overwrite|encoding|interpolate|recurse)\s*=[^,]*,?", "", arguments)
@@ -194,7 +199,7 @@ def _locate_python(source: Source, arguments: str, default: tuple[str, ...]) -> 
     return source.locate_argument(first) if first.strip() else default
 
 
-def _find_python(source: Source) -> _Found:
+def _find_python(source: SourceFile) -> _LoaderCalls:
     upward = source.tree.find_upward(source.folder)
     if source.has(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
         alias = re.search(r"load_dotenv as (\w+)", source.text)
@@ -209,7 +214,7 @@ def _find_python(source: Source) -> _Found:
     yield from _find_python_settings(source)
 
 
-def _find_python_settings(source: Source) -> _Found:
+def _find_python_settings(source: SourceFile) -> _LoaderCalls:
     upward = source.tree.find_upward(source.folder)
     if source.has(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
         yield "pydantic-settings", ()
@@ -225,7 +230,9 @@ def _find_python_settings(source: Source) -> _Found:
         else:
             yield (
                 "django-environ",
-                _locate_python(source, arguments, source.tree.find_first([source.folder, *source.working], ".env")),
+                _locate_python(
+                    source, arguments, source.tree.find_first([source.folder, *source.working_folders], ".env")
+                ),
             )
     if source.has(r"\b(?:from|import) decouple\b"):
         named = [path for call in source.find_calls("RepositoryEnv") for path in source.locate_argument(call)]
@@ -237,7 +244,7 @@ def _find_python_settings(source: Source) -> _Found:
         yield "python-dotenv", upward
 
 
-def _find_php(source: Source) -> _Found:
+def _find_php(source: SourceFile) -> _LoaderCalls:
     if "Symfony\\Component\\Dotenv" in source.text:
         for arguments in source.find_calls("->(?:bootEnv|loadEnv)"):
             yield "symfony", tuple(path + end for path in source.locate_argument(arguments) for end in ("", ".*"))
@@ -252,7 +259,7 @@ def _find_php(source: Source) -> _Found:
         yield "phpdotenv", tuple(path for name in names or [".env"] for path in source.locate_in(folder, name))
 
 
-def _find_ruby(source: Source) -> _Found:
+def _find_ruby(source: SourceFile) -> _LoaderCalls:
     if source.has(r"""["']dotenv/(?:load|tasks)["']"""):
         yield "ruby-dotenv", source.locate_default(".env")
     # `parse`, like godotenv's `Read`, only returns what the file has.
@@ -261,7 +268,7 @@ def _find_ruby(source: Source) -> _Found:
             yield loader, source.locate_argument(arguments) if arguments.strip("() ") else source.locate_default(".env")
 
 
-def _find_go(source: Source) -> _Found:
+def _find_go(source: SourceFile) -> _LoaderCalls:
     if "godotenv/autoload" in source.text:
         yield "godotenv", source.locate_default(".env")
     loads = "(?:Load|Over[lL]oad)"
@@ -285,7 +292,7 @@ def _find_go(source: Source) -> _Found:
                 yield loader, source.locate_in(folder, name)
 
 
-def _find_rust(source: Source) -> _Found:
+def _find_rust(source: SourceFile) -> _LoaderCalls:
     if source.has(r"\bdotenvy?(?:::|\(\))"):
         if source.has(r"\bdotenv(?:_override|_iter)?\(\)"):
             yield "dotenvy", source.tree.find_upward(source.project)
@@ -293,7 +300,7 @@ def _find_rust(source: Source) -> _Found:
             yield "dotenvy", source.locate_named(arguments)
 
 
-_FINDERS: Final[Mapping[str, Callable[[Source], _Found]]] = {
+_FINDERS: Final[Mapping[str, Callable[[SourceFile], _LoaderCalls]]] = {
     "node": _find_node,
     "python": _find_python,
     "php": _find_php,

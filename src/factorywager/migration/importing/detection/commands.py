@@ -9,9 +9,11 @@ from typing import Final
 
 from .code import MODE_FILES, STANDARD_FILES
 from .paths import clean_path
-from .tree import Caveat, Tree, Use, join_paths
+from .tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
-_Found = Iterator[tuple[str, list[str], Caveat | None]]  # a loader, its files as they are written, and a caveat
+_LoaderCommands = Iterator[
+    tuple[str, list[str], Caveat | None]
+]  # a loader, its files as they are written, and a caveat
 
 _SCRIPT: Final = re.compile(
     r"(?:GNUm|[Mm])akefile|\.?[Jj]ustfile|Taskfile[\w.]*\.ya?ml|Procfile[\w.]*|\.envrc|\.?mise[\w.]*\.toml|.+\.(?:sh|bash|zsh|mk)"
@@ -75,7 +77,7 @@ def is_script(name: str) -> bool:
     return _SCRIPT.fullmatch(name) is not None
 
 
-def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
+def find_script_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[LoaderUse]:
     """The loaders that a shell script, a Makefile or the like starts."""
     folder, name = os.path.split(path)
     text = re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", text).replace("\\\n", " ")
@@ -91,13 +93,13 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
             yield from find_command_uses(tree, path, line, folders)
 
 
-def find_readme_uses(tree: Tree, path: str) -> Iterator[Use]:
+def find_readme_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
     """The files that a README has the user source by hand."""
     words = re.findall(r"(?m)(?:\bsource|^[ \t$]*\.) +([\w./-]+)", tree.read_text(path))
-    yield Use("", path, _locate(tree, [os.path.dirname(path)], words), _SOURCED)
+    yield LoaderUse("", path, _locate(tree, [os.path.dirname(path)], words), _SOURCED)
 
 
-def _locate(tree: Tree, folders: list[str], words: list[str]) -> tuple[str, ...]:
+def _locate(tree: RepositoryTree, folders: list[str], words: list[str]) -> tuple[str, ...]:
     paths: list[str] = []
     for word in words:
         plain = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
@@ -107,7 +109,7 @@ def _locate(tree: Tree, folders: list[str], words: list[str]) -> tuple[str, ...]
     return tuple(paths)
 
 
-def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iterator[Use]:
+def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str]) -> Iterator[LoaderUse]:
     folder, name = os.path.split(path)
 
     def locate(pattern: str) -> tuple[str, ...]:
@@ -117,37 +119,37 @@ def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iter
     if name == "config.toml":
         yield from _find_supabase_uses(tree, path, text)
     elif is_makefile(name):
-        yield Use("make", path, locate(r"(?m)^[ \t]*[-s]?include +(.+)"))
+        yield LoaderUse("make", path, locate(r"(?m)^[ \t]*[-s]?include +(.+)"))
     elif name.lower().endswith("justfile"):
         paths = locate(r"(?m)^set dotenv-(?:filename|path) *:= *(.+)")
         if paths or re.search(r"(?m)^set dotenv-(?:load|required)(?! *:= *false)", text):
-            yield Use("dotenvy", path, paths or tree.find_upward(folder))
+            yield LoaderUse("dotenvy", path, paths or tree.find_upward(folder))
     elif name.startswith("Taskfile"):
         names = "|".join(set(re.findall(r"[{ (]\.(\w+)", " ".join(re.findall(r"\{\{[^{}\n]*", text)))))
         caveat = Caveat(_TASK, "obstacle", references=f"(?:{names})=")
-        yield Use("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat)
+        yield LoaderUse("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat)
     elif name == ".envrc":
         for word in re.findall(r"(?m)(?:^|[;&|]|then)[ \t]*dotenv(?:_if_exists)?\b[ \t]*([^\s;]*)", text):
-            yield Use("shell", path, _locate(tree, folders, [word or ".env"]))
+            yield LoaderUse("shell", path, _locate(tree, folders, [word or ".env"]))
     elif "mise" in name:
-        yield Use("shell", path, locate(r"(?m)^(?:_\.file|env_file) *= *(.+)"))
+        yield LoaderUse("shell", path, locate(r"(?m)^(?:_\.file|env_file) *= *(.+)"))
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
-        yield Use("python-dotenv", path, locate(r"\benv_?files? *=(.*(?:\n[ \t]+.+)*)"))
+        yield LoaderUse("python-dotenv", path, locate(r"\benv_?files? *=(.*(?:\n[ \t]+.+)*)"))
         if re.search(r"(?m)^env-include *=", text):
-            yield Use("", path, join_paths(folder, [".env"]), _HATCH)
+            yield LoaderUse("", path, join_paths(folder, [".env"]), _HATCH)
 
 
-def _find_supabase_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
+def _find_supabase_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[LoaderUse]:
     """The Supabase CLI loads files with godotenv, but uses only what its configuration asks for with ``env(NAME)``."""
     names = set(re.findall(r"env\((\w+)\)", text)) - {"OPENAI_API_KEY"}  # every generated configuration has that one
     for file in join_paths(os.path.dirname(path), (".env", ".env.local", "../.env", "../.env.local")):
         if tree.has_dotenv(file) and names.intersection(
             re.findall(r"(?m)^(?:# |export )?(\w+)=", tree.read_text(file))
         ):
-            yield Use("godotenv", path, (file,))
+            yield LoaderUse("godotenv", path, (file,))
 
 
-def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> Iterator[Use]:
+def find_command_uses(tree: RepositoryTree, path: str, line: str, folders: list[str]) -> Iterator[LoaderUse]:
     """The loaders that one line of shell starts.
 
     Args:
@@ -159,10 +161,10 @@ def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> I
             folders = [join_paths(folder, [moved[1]])[0] for folder in folders]
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
             if paths := _locate(tree, folders, words):
-                yield Use(loader, path, paths, caveat)
+                yield LoaderUse(loader, path, paths, caveat)
 
 
-def _read_shell_command(command: str) -> _Found:
+def _read_shell_command(command: str) -> _LoaderCommands:
     """The ways in which the shell itself reads a file."""
     command = re.sub(r"\$\((?:dirname|pwd|git) ?[^()]*\)", "$DIR", command)
     for found in re.finditer(r"""(?:^|[\s("'@])(?:source|\.) +(\S+)""", command):
@@ -176,7 +178,7 @@ def _read_shell_command(command: str) -> _Found:
         yield "shell", re.findall(r"[^\s|()`<]+", piped[1]), None
 
 
-def _read_command(tree: Tree, path: str, command: str) -> _Found:
+def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderCommands:
     """The programs of a command that load files."""
     named = _ENV_FILE.findall(command)
     tool = _DOTENV_CLI.search(command)
@@ -212,7 +214,7 @@ def _read_command(tree: Tree, path: str, command: str) -> _Found:
         yield "bun", list(STANDARD_FILES), None
 
 
-def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> _Found:
+def _read_dotenv_cli(tree: RepositoryTree, path: str, tool: str, rest: str) -> _LoaderCommands:
     options = " " + re.split(r" --(?: |$)", " " + rest)[0]
     files = re.findall(rf" (?:-[ef]|--file|--env-file)[ =]{_WORD}", options)
     files = [name for each in files for name in each.split(",")] or [".env"]

@@ -9,12 +9,12 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from ....errors import CorruptError
-from ....formats.yaml_tree import decode_yaml, read_documents, without_comments
+from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
 from .paths import clean_path
-from .tree import Caveat, Tree, Use, is_template, join_paths
+from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
 
 _COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
-_DEFAULT: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
+_DEFAULT_COMPOSE: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 
 _MOUNTED: Final = Caveat(
     "{evidence} mounts {file} into a container, which will not get the moved secrets from it; "
@@ -28,7 +28,7 @@ _UNREADABLE: Final = "; check that its containers still get the secrets from {fi
 _RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
 
 
-def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
+def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
     """How a YAML file uses dotenv files, if it is a Compose file."""
     folder, name = os.path.split(path)
     raw = b"" if is_template(name) or "lock" in name else tree.read_bytes(path)
@@ -39,16 +39,16 @@ def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
         documents = [each for each in read_documents(text, os.path.relpath(path, tree.top)) if isinstance(each, dict)]
     except CorruptError as error:
         caveat = Caveat(error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE)
-        blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", without_comments(text))
+        blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", blank_yaml_comments(text))
         paths = _locate(folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks)))
-        yield Use("compose", path, join_paths(folder, [".env"]), caveat)
-        yield Use("compose-env-file", path, paths, caveat)
+        yield LoaderUse("compose", path, join_paths(folder, [".env"]), caveat)
+        yield LoaderUse("compose-env-file", path, paths, caveat)
         return
-    yield Use("compose", path, join_paths(folder, [".env"]))
+    yield LoaderUse("compose", path, join_paths(folder, [".env"]))
     for document in documents:
         for included in _as_list(document.get("include")):
             if isinstance(included, dict):
-                yield Use("compose", path, _locate(folder, _as_list(included.get("env_file"))))
+                yield LoaderUse("compose", path, _locate(folder, _as_list(included.get("env_file"))))
         services = document.get("services")
         for service in services.values() if isinstance(services, dict) else ():
             if isinstance(service, dict):
@@ -69,33 +69,33 @@ def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
     return join_paths(folder, (re.sub(r".*\*[^/]*/", "", name) for name in names))
 
 
-def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Iterator[Use]:
+def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, Any]) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
     given: list[str] = []
     for each in _as_list(service.get("env_file")):
         paths = _locate(folder, [each.get("path") if isinstance(each, dict) else each])
         given += paths
         if isinstance(each, dict) and each.get("format") == "raw":
-            yield Use("docker-env-file", path, paths, _RAW)
+            yield LoaderUse("docker-env-file", path, paths, _RAW)
         else:
-            yield Use("compose-env-file", path, paths)
+            yield LoaderUse("compose-env-file", path, paths)
     # With `env_file`, the container has the values in its environment, and its own loader leaves them alone.
     for volume in _as_list(service.get("volumes")):
         source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
         if paths := tuple(each for each in _locate(folder, [source]) if each not in given):
-            yield Use("", path, paths, _MOUNTED)
-        elif source.startswith(".") and not given and _DEFAULT.fullmatch(os.path.basename(path)):
-            yield Use("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
+            yield LoaderUse("", path, paths, _MOUNTED)
+        elif source.startswith(".") and not given and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
+            yield LoaderUse("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
     build = service.get("build")
-    if build and not given and _DEFAULT.fullmatch(os.path.basename(path)):
+    if build and not given and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
         options = build if isinstance(build, dict) else {"context": build}
         [context] = join_paths(folder, [_expand(options.get("context") or ".")])
         [dockerfile] = join_paths(context, [_expand(options.get("dockerfile") or "Dockerfile")])
         if context in tree.folders and _copies_dotenv(tree, context, dockerfile):
-            yield Use("", dockerfile, join_paths(context, [".env"]), _COPIED, weak=True)
+            yield LoaderUse("", dockerfile, join_paths(context, [".env"]), _COPIED, weak=True)
 
 
-def _copies_dotenv(tree: Tree, context: str, dockerfile: str) -> bool:
+def _copies_dotenv(tree: RepositoryTree, context: str, dockerfile: str) -> bool:
     """Whether a build copies its whole context, with the ``.env`` in it."""
     if not re.search(r"(?m)^(?:COPY|ADD) +(?:--(?!from)\S+ +)*\./? ", tree.read_text(dockerfile)):
         return False

@@ -11,15 +11,15 @@ from typing import Any, Final, NamedTuple
 from ....project.dotenv.loaders import UNKNOWN
 from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
-from .tree import Caveat, Tree, Use, join_paths
+from .tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
-_ONE: Final = (".env",)
-_LOCAL: Final = (".env", ".env.local")
+_ONLY_DOTENV: Final = (".env",)
+_WITH_LOCAL: Final = (".env", ".env.local")
 
-_Table = Mapping[str, tuple[str, tuple[str, ...]]]
+_LoaderTable = Mapping[str, tuple[str, tuple[str, ...]]]
 
 # Frameworks and tools that load files by themselves: the loader that they embed or behave like, and its files.
-_FRAMEWORKS: Final[Mapping[str, _Table]] = {
+_FRAMEWORKS: Final[Mapping[str, _LoaderTable]] = {
     "node": {
         "next": ("next", STANDARD_FILES),
         # dotenv-expand with Next's order of files, in which tests skip .env.local
@@ -28,43 +28,43 @@ _FRAMEWORKS: Final[Mapping[str, _Table]] = {
             ("vite", "vitest", "astro", "@sveltejs/kit", "@react-router/dev", "vitepress", "vinxi", "sanity", "wxt"),
             ("vite", MODE_FILES),
         ),
-        **dict.fromkeys(("nuxt", "nuxt3", "nitropack", "nitro"), ("dotenv-expand", _ONE)),
+        **dict.fromkeys(("nuxt", "nuxt3", "nitropack", "nitro"), ("dotenv-expand", _ONLY_DOTENV)),
         **dict.fromkeys(("@vue/cli-service", "@rsbuild/core", "@adonisjs/core", "nx"), ("dotenv-expand", MODE_FILES)),
-        **dict.fromkeys(("@strapi/strapi", "drizzle-kit", "fastify-cli", "@remix-run/dev"), ("dotenv", _ONE)),
+        **dict.fromkeys(("@strapi/strapi", "drizzle-kit", "fastify-cli", "@remix-run/dev"), ("dotenv", _ONLY_DOTENV)),
         "gatsby": ("dotenv-parse", (".env.development", ".env.production")),
         "react-native-config": (UNKNOWN, MODE_FILES),
         "react-native-dotenv": ("dotenv", STANDARD_FILES),
     },
-    "python": {"pytest-dotenv": ("python-dotenv", _ONE), "honcho": ("foreman", _ONE)},
+    "python": {"pytest-dotenv": ("python-dotenv", _ONLY_DOTENV), "honcho": ("foreman", _ONLY_DOTENV)},
     "php": {
         **dict.fromkeys(("laravel/framework", "laravel/lumen-framework"), ("phpdotenv", MODE_FILES)),
         "symfony/dotenv": ("symfony", MODE_FILES),
-        "codeigniter4/framework": ("phpdotenv", _ONE),
+        "codeigniter4/framework": ("phpdotenv", _ONLY_DOTENV),
     },
-    "ruby": {"dotenv-rails": ("ruby-dotenv", MODE_FILES), "foreman": ("foreman", _ONE)},
-    "rust": {"sqlx": ("dotenvy", _ONE), "diesel": ("dotenvy", _ONE)},
+    "ruby": {"dotenv-rails": ("ruby-dotenv", MODE_FILES), "foreman": ("foreman", _ONLY_DOTENV)},
+    "rust": {"sqlx": ("dotenvy", _ONLY_DOTENV), "diesel": ("dotenvy", _ONLY_DOTENV)},
 }
 
 # Libraries that load files only when they are called.
-_LIBRARIES: Final[Mapping[str, _Table]] = {
+_LIBRARIES: Final[Mapping[str, _LoaderTable]] = {
     "node": {
-        **dict.fromkeys(("dotenv", "dotenv-safe", "dotenv-defaults", "dotenv-extended"), ("dotenv", _ONE)),
-        "@nestjs/config": ("dotenv", _ONE),
-        "dotenv-expand": ("dotenv-expand", _ONE),
-        "dotenv-cli": ("dotenv-cli", _ONE),
+        **dict.fromkeys(("dotenv", "dotenv-safe", "dotenv-defaults", "dotenv-extended"), ("dotenv", _ONLY_DOTENV)),
+        "@nestjs/config": ("dotenv", _ONLY_DOTENV),
+        "dotenv-expand": ("dotenv-expand", _ONLY_DOTENV),
+        "dotenv-cli": ("dotenv-cli", _ONLY_DOTENV),
         "dotenv-flow": ("dotenv-flow", MODE_FILES),
-        "@dotenvx/dotenvx": ("dotenvx", _ONE),
+        "@dotenvx/dotenvx": ("dotenvx", _ONLY_DOTENV),
         "@next/env": ("next", STANDARD_FILES),
-        "env-cmd": ("env-cmd", _ONE),
+        "env-cmd": ("env-cmd", _ONLY_DOTENV),
     },
     "python": {
-        **dict.fromkeys(("python-dotenv", "environs", "dotenv"), ("python-dotenv", _ONE)),
-        **{name: (name, _ONE) for name in ("pydantic-settings", "django-environ", "python-decouple")},
+        **dict.fromkeys(("python-dotenv", "environs", "dotenv"), ("python-dotenv", _ONLY_DOTENV)),
+        **{name: (name, _ONLY_DOTENV) for name in ("pydantic-settings", "django-environ", "python-decouple")},
     },
-    "php": {"vlucas/phpdotenv": ("phpdotenv", _ONE)},
-    "ruby": {"dotenv": ("ruby-dotenv", _ONE)},
-    "go": {"github.com/joho/godotenv": ("godotenv", _ONE), "github.com/spf13/viper": ("viper", _ONE)},
-    "rust": {"dotenvy": ("dotenvy", _ONE), "dotenv": ("dotenvy", _ONE)},
+    "php": {"vlucas/phpdotenv": ("phpdotenv", _ONLY_DOTENV)},
+    "ruby": {"dotenv": ("ruby-dotenv", _ONLY_DOTENV)},
+    "go": {"github.com/joho/godotenv": ("godotenv", _ONLY_DOTENV), "github.com/spf13/viper": ("viper", _ONLY_DOTENV)},
+    "rust": {"dotenvy": ("dotenvy", _ONLY_DOTENV), "dotenv": ("dotenvy", _ONLY_DOTENV)},
 }
 
 # More loaders that count as a call of one of a language's libraries.
@@ -89,7 +89,7 @@ _CAVEATS: Final = {
 }
 
 
-class Package(NamedTuple):
+class PackageManifest(NamedTuple):
     """One dependency manifest.
 
     Attributes:
@@ -107,23 +107,23 @@ class Package(NamedTuple):
     scripts: tuple[str, ...] = ()
 
 
-def read_package(tree: Tree, folder: str, name: str) -> Package | None:
+def read_package(tree: RepositoryTree, folder: str, name: str) -> PackageManifest | None:
     """A dependency manifest; ``None`` if the file is something else."""
     if name in ("package.json", "composer.json"):
         return _read_json(tree, os.path.join(folder, name))
     if name in _NAMES:
         path, (language, pattern) = os.path.join(folder, name), _NAMES[name]
-        return Package(path, folder, language, dict.fromkeys(re.findall(pattern, tree.read_text(path)), ""))
+        return PackageManifest(path, folder, language, dict.fromkeys(re.findall(pattern, tree.read_text(path)), ""))
     listed = name.endswith(".txt") and os.path.basename(folder) == "requirements"
     if listed or _PYTHON_FILE.fullmatch(name):
         path = os.path.join(folder, name)
         text = re.sub(r"#.*", "", tree.read_text(path)).lower().replace("_", "-")
         names = re.findall(r"""(?m)(?:^[ \t]*|["'])([a-z][\w-]*)""", text)
-        return Package(path, os.path.dirname(folder) if listed else folder, "python", dict.fromkeys(names, ""))
+        return PackageManifest(path, os.path.dirname(folder) if listed else folder, "python", dict.fromkeys(names, ""))
     return None
 
 
-def _read_json(tree: Tree, path: str) -> Package:
+def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
     try:
         document = json.loads(tree.read_bytes(path))
     except (ValueError, RecursionError):
@@ -147,10 +147,10 @@ def _read_json(tree: Tree, path: str) -> Package:
         needs["bun"] = ""
     language = "node" if path.endswith("package.json") else "php"
     scripts = tuple(line for line in lines if isinstance(line, str) and len(line) < 2000)
-    return Package(path, os.path.dirname(path), language, needs, name, scripts)
+    return PackageManifest(path, os.path.dirname(path), language, needs, name, scripts)
 
 
-def find_framework_uses(tree: Tree, package: Package) -> Iterator[Use]:
+def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Iterator[LoaderUse]:
     """The loaders that run without a call in the project's code."""
     folder, needs = package.folder, package.needs
     files = tree.folders.get(folder, [])
@@ -163,20 +163,20 @@ def find_framework_uses(tree: Tree, package: Package) -> Iterator[Use]:
 
     for name, (loader, names) in _FRAMEWORKS.get(package.language, {}).items():
         if name in needs and not (name == "@remix-run/dev" and "vite" in needs):
-            is_served = name == "laravel/framework" and not _serves(package)
+            is_served = name == "laravel/framework" and not _may_use_artisan_serve(package)
             yield _make_use(package, loader, names, None if is_served else _CAVEATS.get(name))
     if package.language == "node":
         yield from _find_node_tool_uses(package, files)
     elif package.language == "python":
         if "flask" in needs and "python-dotenv" in needs:
-            yield Use("python-dotenv", package.path, tree.find_upward(folder))
+            yield LoaderUse("python-dotenv", package.path, tree.find_upward(folder))
         if package.path.endswith("Pipfile"):
-            yield _make_use(package, "python-dotenv-override", _ONE)
+            yield _make_use(package, "python-dotenv-override", _ONLY_DOTENV)
     elif package.language == "ruby" and "dotenv" in needs and {"rails", "railties"} & needs.keys():
         yield _make_use(package, "ruby-dotenv", MODE_FILES)
 
 
-def _find_node_tool_uses(package: Package, files: list[str]) -> Iterator[Use]:
+def _find_node_tool_uses(package: PackageManifest, files: list[str]) -> Iterator[LoaderUse]:
     """The tools whose files depend on their version or configuration."""
     needs = package.needs
     version = re.search(r"\d+", needs.get("prisma") or needs.get("@prisma/client") or "7")
@@ -186,22 +186,22 @@ def _find_node_tool_uses(package: Package, files: list[str]) -> Iterator[Use]:
     if configured or "wrangler" in needs:
         yield _make_use(package, "wrangler", (".dev.vars", ".dev.vars.*"))
     if configured and ".dev.vars" not in files:
-        yield _make_use(package, "wrangler", _LOCAL)
+        yield _make_use(package, "wrangler", _WITH_LOCAL)
     if {"bun", "bun-types", "@types/bun"} & needs.keys():
         yield _make_use(package, "bun", STANDARD_FILES)
 
 
-def _make_use(package: Package, loader: str, names: Collection[str], caveat: Caveat | None = None) -> Use:
-    return Use(loader, package.path, join_paths(package.folder, names), caveat)
+def _make_use(package: PackageManifest, loader: str, names: Collection[str], caveat: Caveat | None = None) -> LoaderUse:
+    return LoaderUse(loader, package.path, join_paths(package.folder, names), caveat)
 
 
-def _serves(package: Package) -> bool:
+def _may_use_artisan_serve(package: PackageManifest) -> bool:
     """Whether a Laravel app may be started with ``artisan serve``, which keeps only a few variables."""
     serving = [line for line in package.scripts if "artisan serve" in line]
     return not serving or not all("--no-reload" in line for line in serving)
 
 
-def find_library_uses(package: Package, called: Collection[str], has_code: bool) -> Iterator[Use]:
+def find_library_uses(package: PackageManifest, called: Collection[str], has_code: bool) -> Iterator[LoaderUse]:
     """The default files of dotenv libraries, in a project where no call of any was found.
 
     Args:
@@ -218,6 +218,6 @@ def find_library_uses(package: Package, called: Collection[str], has_code: bool)
     for name in package.needs:
         if name not in table:
             if "dotenv" in name.lower() and name not in frameworks and not name.startswith(("@types/", "eslint")):
-                yield Use(UNKNOWN, package.path, join_paths(package.folder, _ONE), weak=True)
+                yield LoaderUse(UNKNOWN, package.path, join_paths(package.folder, _ONLY_DOTENV), weak=True)
         elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.needs.keys()):
-            yield Use(table[name][0], package.path, join_paths(package.folder, table[name][1]), weak=weak)
+            yield LoaderUse(table[name][0], package.path, join_paths(package.folder, table[name][1]), weak=weak)

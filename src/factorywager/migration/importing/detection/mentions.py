@@ -13,7 +13,7 @@ from ....scan.gitignore import IgnoreRules
 from .code import LANGUAGES, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
 from .paths import mask_variables, strip_comments
-from .tree import Tree, decode_text, is_template, match_path
+from .tree import RepositoryTree, decode_text, is_template, match_path
 
 # Prose, data, generated files, ignore lists, and CI, which does not have the developer's dotenv files.
 _SKIPPED_FILE: Final = re.compile(
@@ -22,19 +22,19 @@ _SKIPPED_FILE: Final = re.compile(
     r"|^(?:[A-Z_]+|MANIFEST\.in|factorywager\.toml)$"
 )
 _SKIPPED_FOLDERS: Final = frozenset({"docs", "fixtures", "__fixtures__", "testdata", "third_party"})
-_LONGEST_LINE: Final = 1000  # characters; longer lines are generated
-_LONGEST_STATEMENT: Final = 40  # lines
+_MAX_LINE_LENGTH: Final = 1000  # characters; longer lines are generated
+_MAX_STATEMENT_LINES: Final = 40  # lines
 
 _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
 _LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
-_HANDLED: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
+_USES_FW: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
 _RUNS: Final = re.compile(
     r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"
 )
 
 # What precedes a file that is only talked about, created, tested for or excluded.
-_UNREAD: Final = re.compile(
+_NOT_READ_BEFORE: Final = re.compile(
     r"\b(?:echo|printf?|touch|rm|chmod|chown|ls|git(?! rev)|log\w*|warn\w*|info|error|die|fail|success|Write-\w+) "
     r"(?!.*(?:\$\(|[|<]))"
     r"|(?<!\bfor \w)\b(?i:your|the|an?|no|into|to|from|of|and|or|edit|check|update|create)d? `?$"
@@ -43,11 +43,11 @@ _UNREAD: Final = re.compile(
     r"|(?i:exclu|ignor|(?<!if-)exist|is_?file|wildcard|Test-Path|\b(?:omit|deny|skip)|watch(?:_file|\W*[:=])|inputs\W*:"
     r"|globalD|associations)"
 )
-_UNREAD_AFTER: Final = re.compile(r"[`']? (?:files?|is|not|and|with)\b|[\"')]+\.(?:exists|is_file)\(")
+_NOT_READ_AFTER: Final = re.compile(r"[`']? (?:files?|is|not|and|with)\b|[\"')]+\.(?:exists|is_file)\(")
 _COPIES: Final = re.compile(r"\b(?:cp|mv|ln) .*\S [\"']?$")
 
 
-class Mention(NamedTuple):
+class DotenvMention(NamedTuple):
     """One line that uses a dotenv file.
 
     Attributes:
@@ -58,35 +58,37 @@ class Mention(NamedTuple):
     line: int = 0
 
 
-def find_mentions(tree: Tree, files: Collection[str], loading: Collection[str]) -> dict[str, list[Mention]]:
+def find_mentions(
+    tree: RepositoryTree, files: Collection[str], loading: Collection[str]
+) -> dict[str, list[DotenvMention]]:
     """The unexplained lines for each of these files, from one pass over the repository.
 
     Args:
         loading: the files in which a known loader was found.
     """
     needles = {".env" if is_dotenv_name(name) and ".env" in name else name for name in map(os.path.basename, files)}
-    targets = _Targets(tree, files)
-    mentions: dict[str, list[Mention]] = defaultdict(list)
+    targets = _FileIndex(tree, files)
+    mentions: dict[str, list[DotenvMention]] = defaultdict(list)
     for path, text in _read_files(tree, [os.fsencode(each) for each in needles]):
         is_code = path.rpartition(".")[2] in LANGUAGES
         written = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
         for index, line in enumerate(lines):
             if (
-                len(line) > _LONGEST_LINE
+                len(line) > _MAX_LINE_LENGTH
                 or not any(each in line for each in needles)
-                or _HANDLED.search(written[index])
+                or _USES_FW.search(written[index])
             ):
                 continue
             for above, command, word in _find_words(path, lines, index, needles):
                 found = [each for each in targets.locate(path, word) if each != path]
                 if found and not (path in loading and _is_loader(tree, path, "\n".join([*above, command]))):
                     for file in found:
-                        mentions[file].append(Mention(path, 0 if path.endswith(".ipynb") else index + 1))
+                        mentions[file].append(DotenvMention(path, 0 if path.endswith(".ipynb") else index + 1))
     return mentions
 
 
-def _read_files(tree: Tree, needles: Collection[bytes]) -> Iterator[tuple[str, str]]:
+def _read_files(tree: RepositoryTree, needles: Collection[bytes]) -> Iterator[tuple[str, str]]:
     """The path and text of each script, source or configuration file that contains one of these texts."""
     binary: set[str] = set()  # extensions, so that a folder of images or data costs one read
     for folder in _list_own_folders(tree):
@@ -107,7 +109,7 @@ def _read_files(tree: Tree, needles: Collection[bytes]) -> Iterator[tuple[str, s
                 yield path, decode_text(raw)
 
 
-def _list_own_folders(tree: Tree) -> Iterator[str]:
+def _list_own_folders(tree: RepositoryTree) -> Iterator[str]:
     """The folders that git does not ignore.  An editor's hidden folder counts even if it does."""
     rules: dict[str, list[tuple[str, IgnoreRules]]] = {}  # those that apply in each such folder, the nearest first
     for folder, names in tree.folders.items():
@@ -116,7 +118,8 @@ def _list_own_folders(tree: Tree) -> Iterator[str]:
         if above is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
             continue
         deciding = (
-            each.deciding(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True) for base, each in above
+            each.find_last_match(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True)
+            for base, each in above
         )
         rule = next(filter(None, deciding), None)
         if rule is None or rule.negated or name.startswith("."):
@@ -134,7 +137,7 @@ def _find_words(
     line, above = _COMMENT.sub("", lines[index]), _list_lines_above(lines, index)
     if is_makefile(name) and re.match(r"[^\t=:]*:(?!:?=)", line):  # a target and its prerequisites
         return
-    head = above[0][:_LONGEST_LINE].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
+    head = above[0][:_MAX_LINE_LENGTH].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
     for command in SEPARATOR.split(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)):
         for found in _WORD.finditer(command):
             word = mask_variables(re.sub(r"\$\{?HOME\b\}?", "~", found[0]))
@@ -147,7 +150,7 @@ def _find_words(
             if has_strings and not is_string and not _RUNS.search(command):
                 continue
             is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
-            if not (is_copied_to or _UNREAD.search(f"{head} {before}") or _UNREAD_AFTER.match(after)):
+            if not (is_copied_to or _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after)):
                 yield above, command, word
 
 
@@ -157,7 +160,7 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
     def measure_indent(line: str) -> int:
         return len(line) - len(line.lstrip(" \t-"))
 
-    start, limit = index, max(0, index - _LONGEST_STATEMENT)
+    start, limit = index, max(0, index - _MAX_STATEMENT_LINES)
     while start > limit and lines[start - 1].endswith("\\"):
         start -= 1
     if start == index and _LIST_ITEM.fullmatch(_COMMENT.sub("", lines[index])):
@@ -169,7 +172,7 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
     return lines[start:index]
 
 
-def _is_loader(tree: Tree, path: str, statement: str) -> bool:
+def _is_loader(tree: RepositoryTree, path: str, statement: str) -> bool:
     if path.rpartition(".")[2] in LANGUAGES:  # the loader may get the name through any variable
         return not _RUNS.search(statement.rpartition("\n")[2])
     if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
@@ -177,10 +180,10 @@ def _is_loader(tree: Tree, path: str, statement: str) -> bool:
     return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))
 
 
-class _Targets:
+class _FileIndex:
     """The files that are searched for, by folder."""
 
-    def __init__(self, tree: Tree, files: Collection[str]) -> None:
+    def __init__(self, tree: RepositoryTree, files: Collection[str]) -> None:
         self._tree = tree
         self._inside: dict[str, list[str]] = defaultdict(list)
         self._below: dict[str, list[str]] = defaultdict(list)

@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Final
 
 from ....project.dotenv.file_names import is_dotenv_name
-from .tree import Tree, join_paths
+from .tree import RepositoryTree, join_paths
 
 _STRING: Final = re.compile(r"""(["'`])((?:\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
 _PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
@@ -26,9 +26,9 @@ _JOINED_BEFORE: Final = re.compile(
 _COMMENT: Final = re.compile(
     r'''(?ms)^[ \t]*(?:/\*.*?(?:\*/|\Z)|(?://|\#)[^\n]*|r?""".*?(?:"""|\Z))|[ \t](?://|\#)[ \t][^\n]*'''
 )
-_LONGEST_CALL: Final = 1500
-_MOST_MATCHES: Final = 50
-_MOST_STEPS: Final = 3  # from a variable to its definition
+_MAX_CALL_LENGTH: Final = 1500
+_MAX_MATCHES: Final = 50
+_MAX_STEPS: Final = 3  # from a variable to its definition
 
 
 def strip_comments(text: str) -> str:
@@ -39,7 +39,7 @@ def strip_comments(text: str) -> str:
 def read_expression(text: str, start: int, ends: str = "") -> str:
     """The text from an offset to the bracket that closes around it, or to one of `ends` outside brackets."""
     depth = 0
-    piece = text[start : start + _LONGEST_CALL]
+    piece = text[start : start + _MAX_CALL_LENGTH]
     for index, char in enumerate(piece):
         depth += (char in "([{") - (char in ")]}")
         if depth < 0 or (depth == 0 and char in ends):
@@ -63,7 +63,7 @@ def clean_path(written: str) -> str | None:
     return path if is_dotenv_name(name) or is_dotenv_name(name.rstrip("*")) else None
 
 
-class Source:
+class SourceFile:
     """One file of source code.
 
     Attributes:
@@ -72,12 +72,12 @@ class Source:
         working_folders: the folders in which it may run.
     """
 
-    def __init__(self, tree: Tree, path: str, text: str) -> None:
+    def __init__(self, tree: RepositoryTree, path: str, text: str) -> None:
         self.tree, self.path, self.text = tree, path, strip_comments(text)
         self.folder = os.path.dirname(path)
         self._definitions: dict[str, str] = {}
         self.project = tree.find_project(self.folder)
-        self.working = [
+        self.working_folders = [
             self.project,
             *(each for each in tree.list_parents(self.folder) if len(each) > len(self.project)),
         ]
@@ -88,7 +88,7 @@ class Source:
 
     def find_after(self, pattern: str, ends: str = "") -> Iterator[str]:
         """The expression that follows each match of a pattern; see `read_expression`."""
-        for found in islice(re.finditer(pattern, self.text), _MOST_MATCHES):
+        for found in islice(re.finditer(pattern, self.text), _MAX_MATCHES):
             yield read_expression(self.text, found.end(), ends)
 
     def has(self, pattern: str) -> bool:
@@ -97,7 +97,7 @@ class Source:
 
     def locate_default(self, *names: str) -> tuple[str, ...]:
         """Files in the working directory."""
-        folders = self.working
+        folders = self.working_folders
         if self.path.endswith((".py", ".ipynb")):  # unlike npm, nothing makes Python start in the project's folder
             folders = [*folders, *self.tree.list_parents(self.project)]
         return tuple(path for name in names for path in self.tree.find_first(folders, name))
@@ -109,12 +109,12 @@ class Source:
             return named
         return self.locate_named(self.text, 0) or self.locate_default(".env")
 
-    def locate_named(self, expression: str, steps: int = _MOST_STEPS) -> tuple[str, ...]:
+    def locate_named(self, expression: str, steps: int = _MAX_STEPS) -> tuple[str, ...]:
         """The dotenv files that an expression names, directly or through variables."""
         paths: list[str] = []
         for found in _STRING.finditer(expression):
             name = clean_path(found[2])
-            if name is not None and len(paths) < _MOST_MATCHES:
+            if name is not None and len(paths) < _MAX_MATCHES:
                 if re.match(r"\s*\+", expression[found.end() : found.end() + 20]) and not name.endswith("*"):
                     name += "*"
                 paths += self._locate(name, _read_operands(expression, found.start()), found[2])
@@ -147,16 +147,16 @@ class Source:
             return (name,)
         parts = [found[2] for found in _STRING.finditer(before) if _PLAIN_PATH.fullmatch(found[2])]
         name = "/".join(part.strip("/") or "." for part in (*parts, name))
-        base = self._find_base(before, _MOST_STEPS)
+        base = self._find_base(before, _MAX_STEPS)
         if base is not None and self.tree.has_dotenv((paths := join_paths(base, [name]))[0]):
             return paths
         if base is not None and self._find_base(before, 0) and not name.startswith(".."):
             return join_paths(base, [name])
         if base is not None:  # compiled code runs from another depth than its source
-            return self.tree.find_first([base, *self.working], name)
+            return self.tree.find_first([base, *self.working_folders], name)
         if _WORKING_FOLDER.search(before) or not _NAME.search(_STRING.sub("", before)):
             return self.locate_default(name)
-        return self.tree.find_first([*self.working, *self.tree.list_parents(self.project)], name)
+        return self.tree.find_first([*self.working_folders, *self.tree.list_parents(self.project)], name)
 
     def _find_base(self, expression: str, steps: int) -> str | None:
         """The folder that an expression derives from the location of this file."""

@@ -12,9 +12,9 @@ from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script
 from .containers import find_compose_uses
-from .dependencies import Package, find_framework_uses, find_library_uses, read_package
-from .paths import Source
-from .tree import Caveat, Tree, Use, decode_text, join_paths
+from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
+from .paths import SourceFile
+from .tree import Caveat, LoaderUse, RepositoryTree, decode_text, join_paths
 
 _BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
 _NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|migrat|example")
@@ -25,10 +25,10 @@ _NODE_OPTIONS: Final = (
 )
 
 
-def find_uses(tree: Tree) -> list[Use]:
+def find_uses(tree: RepositoryTree) -> list[LoaderUse]:
     """Every use of a dotenv file, those in code and scripts first."""
-    uses: list[Use] = []
-    packages: list[Package] = []
+    uses: list[LoaderUse] = []
+    packages: list[PackageManifest] = []
     for folder, names in tree.folders.items():
         for name in names:
             if package := read_package(tree, folder, name):
@@ -56,12 +56,12 @@ def find_uses(tree: Tree) -> list[Use]:
     return _add_node_options_caveats(tree, [use for use in uses if use.paths], packages)
 
 
-def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
+def _read_file(tree: RepositoryTree, folder: str, name: str) -> Iterator[LoaderUse]:
     path = f"{folder}{os.sep}{name}"
     extension = name.rpartition(".")[2]
     if extension in LANGUAGES and "." in name:
         if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_code(path)):
-            source = Source(tree, path, decode_text(raw))
+            source = SourceFile(tree, path, decode_text(raw))
             yield from find_code_uses(LANGUAGES[extension], source)
     elif is_script(name) or (name == "config.toml" and os.path.basename(folder) == "supabase"):
         yield from find_script_uses(tree, path, tree.read_text(path))
@@ -75,13 +75,15 @@ def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
             if program[1] == b"sh":
                 yield from find_script_uses(tree, path, decode_text(raw))
             elif may_load(language := program[1].decode(), raw):
-                yield from find_code_uses(language, Source(tree, path, decode_text(raw)))
+                yield from find_code_uses(language, SourceFile(tree, path, decode_text(raw)))
 
 
-def _share_with_dependents(tree: Tree, uses: list[Use], packages: list[Package]) -> list[Use]:
+def _share_with_dependents(
+    tree: RepositoryTree, uses: list[LoaderUse], packages: list[PackageManifest]
+) -> list[LoaderUse]:
     """A workspace library that loads ``.env`` from the working directory loads that of each app that imports it."""
     libraries = {package.folder: package for package in packages if package.name and package.language == "node"}
-    shared: list[Use] = []
+    shared: list[LoaderUse] = []
     for use in uses:
         library = libraries.get(tree.find_project(os.path.dirname(use.evidence)))
         if library is None or LANGUAGES.get(use.evidence.rpartition(".")[2]) != "node":
@@ -94,16 +96,18 @@ def _share_with_dependents(tree: Tree, uses: list[Use], packages: list[Package])
     return shared
 
 
-def _find_bun_uses(tree: Tree, packages: list[Package]) -> Iterator[Use]:
+def _find_bun_uses(tree: RepositoryTree, packages: list[PackageManifest]) -> Iterator[LoaderUse]:
     """Bun loads the files of whichever folder of its workspace it runs in."""
     folders = {package.folder for package in packages if package.language == "node"}
     for folder, names in tree.folders.items():
         for name in _BUN_FILES.intersection(names):
             for each in sorted({folder, *(each for each in folders if each.startswith(folder + os.sep))}):
-                yield Use("bun", os.path.join(folder, name), join_paths(each, STANDARD_FILES))
+                yield LoaderUse("bun", os.path.join(folder, name), join_paths(each, STANDARD_FILES))
 
 
-def _add_node_options_caveats(tree: Tree, uses: list[Use], packages: list[Package]) -> list[Use]:
+def _add_node_options_caveats(
+    tree: RepositoryTree, uses: list[LoaderUse], packages: list[PackageManifest]
+) -> list[LoaderUse]:
     """Mark the loaders that depend on the preload where a script drops it."""
     dropping = {
         package.folder: os.path.relpath(package.path, tree.top).replace("{", "{{").replace("}", "}}")

@@ -13,7 +13,7 @@ from typing import Final, Literal, NamedTuple
 from ....project.dotenv.file_names import is_dotenv_name
 from ....project.dotenv.layout import is_searched
 from ....transports.files.descriptor import is_link
-from ....transports.files.reading import read_found
+from ....transports.files.reading import read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000
@@ -42,7 +42,7 @@ class Caveat(NamedTuple):
     references: str = ""
 
 
-class Use(NamedTuple):
+class LoaderUse(NamedTuple):
     """One place that loads dotenv files.
 
     Attributes:
@@ -70,7 +70,7 @@ def is_template(name: str) -> bool:
 
 
 def match_path(path: str, pattern: str) -> bool:
-    """Whether a path is one of `Use.paths`.  A template matches only its exact name."""
+    """Whether a path is one of `LoaderUse.paths`.  A template matches only its exact name."""
     if "*" not in pattern:
         return path == pattern
     (folder, name), (wanted, names) = os.path.split(path), os.path.split(pattern)
@@ -82,7 +82,7 @@ def join_paths(folder: str, names: Iterable[str]) -> tuple[str, ...]:
     return tuple(os.path.normpath(os.path.join(folder, name)) for name in names)
 
 
-class Tree:
+class RepositoryTree:
     """The files of a repository, without dependencies, build output, virtualenvs and nested repositories.
 
     The walk is breadth-first, so that a limit cuts off the deepest files.
@@ -131,7 +131,7 @@ class Tree:
             self.is_partial = True
             return b""
         try:
-            raw = read_found(path, limit)
+            raw = read_regular_file(path, limit)
         except (OSError, ValueError):  # a path from a Compose file may hold a NUL
             return b""
         self._bytes_left -= len(raw)
@@ -167,7 +167,7 @@ class Tree:
         return self._projects[folder]
 
     def has_dotenv(self, pattern: str) -> bool:
-        """Whether a dotenv file matches one of `Use.paths`."""
+        """Whether a dotenv file matches one of `LoaderUse.paths`."""
         return any(match_path(path, pattern) for path in self._dotenv.get(os.path.dirname(pattern), ()))
 
     def find_first(self, folders: Iterable[str], name: str) -> tuple[str, ...]:

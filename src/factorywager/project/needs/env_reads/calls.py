@@ -9,18 +9,18 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from .quoting import BLANK, LinePositions, Quote, Syntax, blanked
-from .use import NAME, Use
+from .quoting import BLANK, LanguageSyntax, LinePositions, StringSyntax, blank_non_code
+from .use import VARIABLE_NAME, EnvRead
 
 _SLASHES: Final = (("//", "\n"), ("/*", "*/"))
 _TEXT: Final = rf"\s*(?P<mark>[\"'])(?P<text>{BLANK}+)(?P=mark)"
 # code after a read that lets the program go on without the variable
-_ELSE: Final = re.compile(
+_FALLBACK: Final = re.compile(
     r"\s*(?:,|[)\]]\s*(?:\?\?|\?:|\|\||[!=]==?|\.\s*(?:ok|or_else|is_ok|is_err|unwrap_or\w*|map_or\w*|orElse)\b))"
 )
 
 
-def _reader(syntax: Syntax, reads: str, optional: str = r"(?!)") -> Callable[[str], Iterator[Use]]:
+def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") -> Callable[[str], Iterator[EnvRead]]:
     """The reader of a language.
 
     Args:
@@ -29,38 +29,42 @@ def _reader(syntax: Syntax, reads: str, optional: str = r"(?!)") -> Callable[[st
     """
     pattern, always = re.compile(rf"(?P<how>{reads}){_TEXT}"), re.compile(optional)
 
-    def uses(text: str) -> Iterator[Use]:
+    def uses(text: str) -> Iterator[EnvRead]:
         if "env" not in text.lower():
             return
-        code, lines = blanked(text, syntax), LinePositions(text)
+        code, lines = blank_non_code(text, syntax), LinePositions(text)
         for found in pattern.finditer(code):
             name = text[slice(*found.span("text"))]
-            if NAME.fullmatch(name):
-                lacks = always.search(found["how"]) is not None or _ELSE.match(code, found.end()) is not None
-                yield Use(name, *lines.place(found.start("text")), optional=lacks)
+            if VARIABLE_NAME.fullmatch(name):
+                is_optional = always.search(found["how"]) is not None or _FALLBACK.match(code, found.end()) is not None
+                yield EnvRead(name, *lines.place(found.start("text")), optional=is_optional)
 
     return uses
 
 
-php = _reader(
-    Syntax((*_SLASHES, ("#", "\n")), (Quote('"'), Quote("'"))),  # on one line, as an apostrophe of HTML ends there
+php = _make_reader(
+    LanguageSyntax(
+        (*_SLASHES, ("#", "\n")), (StringSyntax('"'), StringSyntax("'"))
+    ),  # on one line, as an apostrophe of HTML ends there
     r"(?<![\w$>:])(?:getenv|env)\(|\$_ENV\[",
 )
-java = _reader(
-    Syntax(_SLASHES, (Quote('"'), Quote("'"))),
+java = _make_reader(
+    LanguageSyntax(_SLASHES, (StringSyntax('"'), StringSyntax("'"))),
     r"\bSystem\.getenv\((?:\)\s*(?:\.\s*(?:get|getOrDefault|containsKey)\(|\[))?",
     "containsKey",
 )
-csharp = _reader(Syntax(_SLASHES, (Quote('"'), Quote("'"))), r"\bEnvironment\.GetEnvironmentVariable\(")
+csharp = _make_reader(
+    LanguageSyntax(_SLASHES, (StringSyntax('"'), StringSyntax("'"))), r"\bEnvironment\.GetEnvironmentVariable\("
+)
 # an apostrophe begins a lifetime in Rust
-rust = _reader(
-    Syntax(_SLASHES, (Quote('"', lines=True),)),
+rust = _make_reader(
+    LanguageSyntax(_SLASHES, (StringSyntax('"', lines=True),)),
     r"\b(?:env|dotenvy?)::var(?:_os)?\(|(?<!\w)(?:option_)?env!\(|#\[(?:arg|clap|structopt)\([^\]\n]{0,300}?\benv\s*=",
     "option_env|var_os|=$",  # an option of clap's may be on the command line instead
 )
-elixir = _reader(
-    Syntax((("#", "\n"),), (Quote('"', lines=True, code="#{"),)),
+elixir = _make_reader(
+    LanguageSyntax((("#", "\n"),), (StringSyntax('"', lines=True, code="#{"),)),
     r"\bSystem\.(?:get_env|fetch_env!?)\(",
     "get_env|env\\(",
 )
-prisma = _reader(Syntax((("//", "\n"),), (Quote('"'),)), r"\benv\(")
+prisma = _make_reader(LanguageSyntax((("//", "\n"),), (StringSyntax('"'),)), r"\benv\(")

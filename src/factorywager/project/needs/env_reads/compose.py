@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ....formats.yaml_tree import YamlText, read_documents
 from .quoting import LinePositions
-from .use import NAME, Use
+from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(  # ``$$`` is a dollar sign
     r"\$\$|\$(?:(?P<bare>[A-Za-z_][A-Za-z0-9_]*)|\{(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<how>:?[-?+])?)"
@@ -16,7 +16,7 @@ _READ: Final = re.compile(  # ``$$`` is a dollar sign
 _BY_NAME: Final = ("environment", "args")  # of a service, its hooks and its build
 
 
-def uses(text: str, file: str = "compose.yaml") -> Iterator[Use]:
+def uses(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
     """Every variable that Compose takes from its own environment.
 
     Raises:
@@ -32,13 +32,15 @@ def uses(text: str, file: str = "compose.yaml") -> Iterator[Use]:
             after = after if written < 0 else written + len(found[0])
             if found[group] is not None:
                 place = places.place(at if written < 0 else written + found.start(group) - found.start())
-                yield Use(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
-    taken = {name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and NAME.fullmatch(name)}
+                yield EnvRead(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
+    taken = {
+        name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and VARIABLE_NAME.fullmatch(name)
+    }
     for at, name in sorted(taken.items()):
-        yield Use(str(name), *places.place(at))
+        yield EnvRead(str(name), *places.place(at))
 
 
-def included(text: str, file: str) -> Iterator[str]:
+def list_included_files(text: str, file: str) -> Iterator[str]:
     """The other Compose files that this one lists under ``include``, and under ``extends`` of its services.
 
     Raises:

@@ -6,37 +6,37 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ....formats.yaml_tree import without_comments
+from ....formats.yaml_tree import blank_yaml_comments
 from .quoting import LinePositions
 from .ruby import in_template
-from .use import Use
+from .use import EnvRead
 
 _NAME: Final = r"[A-Z][A-Z0-9_]*"  # a name in small letters is one of the configuration's own
-_OF_SPRING: Final = re.compile(rf"\$\{{(?P<name>{_NAME})(?P<how>:)?")  # Spring Boot, "Property Placeholders"
+_SPRING_PATTERN: Final = re.compile(rf"\$\{{(?P<name>{_NAME})(?P<how>:)?")  # Spring Boot, "Property Placeholders"
 # symfony.com, "Environment Variable Processors"; `default` has an alternative
-_OF_SYMFONY: Final = re.compile(rf"%env\((?P<how>(?:[\w.-]+:)*)(?P<name>{_NAME})\)%")
+_SYMFONY_PATTERN: Final = re.compile(rf"%env\((?P<how>(?:[\w.-]+:)*)(?P<name>{_NAME})\)%")
 _COMMENT: Final = re.compile(r"(?m)^[ \t]*[#!].*$")
 
 
-def in_yaml(text: str) -> Iterator[Use]:
+def in_yaml(text: str) -> Iterator[EnvRead]:
     """Every read in YAML: Symfony's, and those in Ruby, as Rails has them in ``config/database.yml``."""
     yield from in_template(text)
     if "%env(" in text:
-        yield from _uses(_OF_SYMFONY, without_comments(text))
+        yield from _find_reads(_SYMFONY_PATTERN, blank_yaml_comments(text))
 
 
-def of_spring(text: str) -> Iterator[Use]:
+def of_spring(text: str) -> Iterator[EnvRead]:
     """Every read in ``application.yml``."""
-    return _uses(_OF_SPRING, without_comments(text))
+    return _find_reads(_SPRING_PATTERN, blank_yaml_comments(text))
 
 
-def in_properties(text: str) -> Iterator[Use]:
+def in_properties(text: str) -> Iterator[EnvRead]:
     """Every read in ``application.properties``."""
-    return _uses(_OF_SPRING, _COMMENT.sub(lambda found: " " * len(found[0]), text))
+    return _find_reads(_SPRING_PATTERN, _COMMENT.sub(lambda found: " " * len(found[0]), text))
 
 
-def _uses(pattern: re.Pattern[str], text: str) -> Iterator[Use]:
+def _find_reads(pattern: re.Pattern[str], text: str) -> Iterator[EnvRead]:
     lines = LinePositions(text)
     for found in pattern.finditer(text):
         how = found["how"] or ""
-        yield Use(found["name"], *lines.place(found.start("name")), optional=how == ":" or "default:" in how)
+        yield EnvRead(found["name"], *lines.place(found.start("name")), optional=how == ":" or "default:" in how)

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from .quoting import BLANK, GO, LinePositions, blanked
-from .use import NAME, Use
+from .quoting import BLANK, GO, LinePositions, blank_non_code
+from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(
     rf"(?<![\w.])(?:os|syscall)\.(?P<how>Getenv|LookupEnv)\(\s*(?:(?P<mark>[\"`])(?P<text>{BLANK}+)(?P=mark)|(?P<name>\w+))\s*\)"
@@ -25,28 +25,28 @@ _TAG: Final = re.compile(rf"`({BLANK}+)`")
 _IN_TAG: Final = re.compile(r"\b(?:env|envconfig):\"([A-Za-z_][A-Za-z0-9_]*)((?:,[A-Za-z]+)*)\"")
 
 
-def uses(text: str) -> Iterator[Use]:
+def uses(text: str) -> Iterator[EnvRead]:
     """Every read, and every field that a library fills."""
     if "nv" not in text:  # as in Getenv, envconfig and Envar
         return
-    code, lines = blanked(text, GO), LinePositions(text)
+    code, lines = blank_non_code(text, GO), LinePositions(text)
     constants = {found[1]: text[found.start(2) : found.end(2)] for found in _CONSTANT.finditer(code)}
     for found in _READ.finditer(code):
         group = "text" if found["text"] is not None else "name"
         name = text[found.start(group) : found.end(group)]
         if group == "name":
             name = constants.get(name, "")
-        if NAME.fullmatch(name):
-            yield Use(name, *lines.place(found.start(group)), optional=found["how"] == "LookupEnv")
+        if VARIABLE_NAME.fullmatch(name):
+            yield EnvRead(name, *lines.place(found.start(group)), optional=found["how"] == "LookupEnv")
     for found in _EXPANDED.finditer(code):
         for one in _IN_TEXT.finditer(text, *found.span(2)):
-            yield Use(one[1] or one[2], *lines.place(one.start(one.lastindex or 0)))
+            yield EnvRead(one[1] or one[2], *lines.place(one.start(one.lastindex or 0)))
     for found in _LISTED.finditer(code):  # the command line may have them instead
         for one in _STRING.finditer(code, *found.span(1)):
-            yield Use(text[one.start(1) : one.end(1)], *lines.place(one.start(1)), optional=True)
+            yield EnvRead(text[one.start(1) : one.end(1)], *lines.place(one.start(1)), optional=True)
     for tag in _TAG.finditer(code):
         written = text[tag.start(1) : tag.end(1)]
         for found in _IN_TAG.finditer(written):
             is_required = "required" in found[2] or "notEmpty" in found[2] or 'required:"true"' in written
             optional = not is_required or "default:" in written.lower()
-            yield Use(found[1], *lines.place(tag.start(1) + found.start(1)), optional=optional)
+            yield EnvRead(found[1], *lines.place(tag.start(1) + found.start(1)), optional=optional)

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from .javascript_names import strings
-from .quoting import BLANK, JAVASCRIPT, LinePositions, blanked
-from .use import CAPITALS, Use
+from .javascript_names import find_string_values
+from .quoting import BLANK, JAVASCRIPT, LinePositions, blank_non_code
+from .use import UPPERCASE_NAME, EnvRead
 
 _ENVIRONMENT: Final = (
     rf"(?<![\w$.])(?:(?:globalThis\.)?process\s*[?!]?(?:\.\s*env|\[[\"']{BLANK}{{3}}[\"']\])|import\.meta\.env|Bun\.env)"
@@ -23,76 +23,76 @@ _READ: Final = re.compile(
     rf"{_ENVIRONMENT}{_MEMBER}"
     rf"|(?<![\w$.])Deno\.env\.get\(\s*(?:(?P<deno>[\"'`])(?P<asked>{BLANK}+)(?P=deno)|(?P<other>[A-Za-z_$][\w$]*))\s*\)"
 )
-_TAKEN: Final = re.compile(rf"\{{([^{{}}]*)\}}\s*=\s*{_ENVIRONMENT}(?!\s*[.\[])")
+_DESTRUCTURING: Final = re.compile(rf"\{{([^{{}}]*)\}}\s*=\s*{_ENVIRONMENT}(?!\s*[.\[])")
 _PART: Final = re.compile(r"(?:^|,)\s*([A-Za-z_$][\w$]*)\s*(?::\s*[A-Za-z_$][\w$]*\s*)?(=)?")
 _IMPORTED: Final = re.compile(rf"\bimport\s*\{{([^{{}}]*)\}}\s*from\s*(?P<mark>[\"'])(?P<module>{BLANK}+)(?P=mark)")
 _NAME: Final = re.compile(r"([A-Za-z_$][\w$]*)(?:\s+as\s+([A-Za-z_$][\w$]*))?")
-_OF_NAMES: Final = frozenset(("$env/static/private", "$env/static/public"))  # svelte.dev, "$env"
-_WITH_ENV: Final = frozenset(("$env/dynamic/private", "$env/dynamic/public", "node:process", "process"))
+_STATIC_ENV_MODULES: Final = frozenset(("$env/static/private", "$env/static/public"))  # svelte.dev, "$env"
+_ENV_OBJECT_MODULES: Final = frozenset(("$env/dynamic/private", "$env/dynamic/public", "node:process", "process"))
 _ALIAS: Final = re.compile(
     rf"\b(?:const|let|var)\s+(?P<name>[A-Za-z_$][\w$]*)\s*(?::[^=;\n]+)?=\s*\(?{_ENVIRONMENT}\s*(?=[;,\n]|\Z)"
     r"|\b(?:const|let|var)\s*\{\s*env\s*(?::\s*(?P<other>[A-Za-z_$][\w$]*)\s*)?\}\s*=\s*process\b"
 )
 # zod, valibot, envalid and others get the whole environment, and the names with the type of each
-_WHOLE: Final = re.compile(rf"[(,:]\s*\(?{_ENVIRONMENT}\s*[),}}\n]")
-_CHECKED: Final = re.compile(
+_WHOLE_ENVIRONMENT: Final = re.compile(rf"[(,:]\s*\(?{_ENVIRONMENT}\s*[),}}\n]")
+_SCHEMA_FIELD: Final = re.compile(
     r"(?:^|[{,])\s*(?P<name>[A-Z][A-Z0-9_]*)\s*:\s*"
     r"(?:(?:z|v|t|s|yup|Joi|Type)\s*\.|(?:str|bool|num|email|host|port|url|json|makeValidator)\()"
     r"(?P<rest>[^\n]*?)(?=[{,]\s*[A-Z][A-Z0-9_]*\s*:|$)",
     re.MULTILINE,
 )
-_MAY_LACK: Final = re.compile(r"\b(?:optional|nullish|default|devDefault|catch)\b")
-_WRITTEN: Final = re.compile(r"\s*(?:=(?![=>])|\+=)")
-_ELSE: Final = re.compile(r"\s*\)?\s*(?:\?\?|\|\||\?[^.?])|\s*(?:[=!]==?)")
+_OPTIONAL_MARKER: Final = re.compile(r"\b(?:optional|nullish|default|devDefault|catch)\b")
+_ASSIGNMENT: Final = re.compile(r"\s*(?:=(?![=>])|\+=)")
+_FALLBACK: Final = re.compile(r"\s*\)?\s*(?:\?\?|\|\||\?[^.?])|\s*(?:[=!]==?)")
 _DELETED: Final = re.compile(r"\bdelete\s+\Z")
 _BUNDLERS: Final = frozenset(("MODE", "BASE_URL", "PROD", "DEV", "SSR"))  # Vite sets them (vite.dev, "Env Variables")
 
 
-def uses(text: str) -> Iterator[Use]:
+def uses(text: str) -> Iterator[EnvRead]:
     """Every read, without the variables that the program writes or deletes."""
     if _MENTIONED.search(text) is None:
         return
-    code, lines = blanked(text, JAVASCRIPT), LinePositions(text)
-    yield from _reads(_READ, text, code, lines)
+    code, lines = blank_non_code(text, JAVASCRIPT), LinePositions(text)
+    yield from _find_reads(_READ, text, code, lines)
     for found in _IMPORTED.finditer(code):
         module = text[found.start("module") : found.end("module")]
         for part in _NAME.finditer(found[1]):
-            if module in _OF_NAMES:
-                yield Use(part[1], *lines.place(found.start(1) + part.start(1)))
-            elif module in _WITH_ENV and part[1] == "env":
-                yield from _through(part[2] or part[1], text, code, lines)
+            if module in _STATIC_ENV_MODULES:
+                yield EnvRead(part[1], *lines.place(found.start(1) + part.start(1)))
+            elif module in _ENV_OBJECT_MODULES and part[1] == "env":
+                yield from _find_alias_reads(part[2] or part[1], text, code, lines)
     for found in _ALIAS.finditer(code):
-        yield from _through(found["name"] or found["other"] or "env", text, code, lines)
-    for found in _TAKEN.finditer(code):
+        yield from _find_alias_reads(found["name"] or found["other"] or "env", text, code, lines)
+    for found in _DESTRUCTURING.finditer(code):
         for part in _PART.finditer(found[1]):
-            yield Use(part[1], *lines.place(found.start(1) + part.start(1)), optional=part[2] is not None)
-    yield from _checked(code, lines)
+            yield EnvRead(part[1], *lines.place(found.start(1) + part.start(1)), optional=part[2] is not None)
+    yield from _find_schema_reads(code, lines)
 
 
-def _checked(code: str, lines: LinePositions) -> Iterator[Use]:
+def _find_schema_reads(code: str, lines: LinePositions) -> Iterator[EnvRead]:
     """The names that a library checks, if it gets the whole environment."""
-    for found in _CHECKED.finditer(code) if _WHOLE.search(code) else ():
-        optional = _MAY_LACK.search(found["rest"]) is not None
-        yield Use(found["name"], *lines.place(found.start("name")), optional=optional)
+    for found in _SCHEMA_FIELD.finditer(code) if _WHOLE_ENVIRONMENT.search(code) else ():
+        optional = _OPTIONAL_MARKER.search(found["rest"]) is not None
+        yield EnvRead(found["name"], *lines.place(found.start("name")), optional=optional)
 
 
-def _through(own: str, text: str, code: str, lines: LinePositions) -> Iterator[Use]:
+def _find_alias_reads(own: str, text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
     """Every read through a name that stands for the environment."""
-    return _reads(re.compile(rf"(?<![\w$.]){re.escape(own)}[?!]?{_MEMBER}"), text, code, lines)
+    return _find_reads(re.compile(rf"(?<![\w$.]){re.escape(own)}[?!]?{_MEMBER}"), text, code, lines)
 
 
-def _reads(pattern: re.Pattern[str], text: str, code: str, lines: LinePositions) -> Iterator[Use]:
+def _find_reads(pattern: re.Pattern[str], text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
     for found in pattern.finditer(code):
-        if _WRITTEN.match(code, found.end()) or _DELETED.search(code, 0, found.start()):
+        if _ASSIGNMENT.match(code, found.end()) or _DELETED.search(code, 0, found.start()):
             continue
-        optional = _ELSE.match(code, found.end()) is not None
+        optional = _FALLBACK.match(code, found.end()) is not None
         group = found.lastgroup or ""
         if group in ("by", "other"):
-            for begin, end, more in strings(found[group], code, found.start()):
-                if CAPITALS.fullmatch(text[begin:end]):
-                    lacks = optional or more or _ELSE.match(code, end + 1) is not None
-                    yield Use(text[begin:end], *lines.place(begin), optional=lacks)
+            for begin, end, more in find_string_values(found[group], code, found.start()):
+                if UPPERCASE_NAME.fullmatch(text[begin:end]):
+                    is_optional = optional or more or _FALLBACK.match(code, end + 1) is not None
+                    yield EnvRead(text[begin:end], *lines.place(begin), optional=is_optional)
             continue
         name = text[slice(*found.span(group))]
         if "import.meta" not in found[0] or name not in _BUNDLERS:
-            yield Use(name, *lines.place(found.start(group)), optional=optional)
+            yield EnvRead(name, *lines.place(found.start(group)), optional=optional)

@@ -11,15 +11,15 @@ from typing import Final
 
 from .quoting import BLANK
 
-_OTHER: Final = r"(?<![\w$.])[A-Za-z_$][\w$]*"
+_IDENTIFIER: Final = r"(?<![\w$.])[A-Za-z_$][\w$]*"
 _STRING: Final = re.compile(rf"([\"'`])({BLANK}+)\1")
 _STRINGS: Final = rf"\[[\s,\"'`{BLANK}]+\]"
-_SAID: Final = r"\s*(?::[^=;\n]+)?=\s*"  # with a type
-_FARTHEST: Final = 50_000  # characters; only what a program has written is longer
-_SIGN: Final = re.compile(r"[{}()\[\];]")
+_INITIALIZER: Final = r"\s*(?::[^=;\n]+)?=\s*"  # with a type
+_MAX_LOOKBEHIND: Final = 50_000  # characters; only what a program has written is longer
+_DELIMITER: Final = re.compile(r"[{}()\[\];]")
 
 
-def strings(name: str, code: str, at: int) -> Iterator[tuple[int, int, bool]]:
+def find_string_values(name: str, code: str, at: int) -> Iterator[tuple[int, int, bool]]:
     """The strings that a name stands for where it is used.
 
     Args:
@@ -32,60 +32,62 @@ def strings(name: str, code: str, at: int) -> Iterator[tuple[int, int, bool]]:
     own = re.escape(name)
     parameters = rf"(?:\(\s*{own}\b[^()]*\)(?:\s*:[^=;{{}}]+)?|{own})\s*"
     lists = (
-        rf"\bfor\s*\(\s*(?:const|let|var)\s+{own}\s+of\s+(?P<list>{_STRINGS}|{_OTHER})\s*\)",
-        rf"(?P<list>{_STRINGS}|{_OTHER})\s*\.\s*(?:forEach|map|flatMap|filter|find|some|every)\(\s*{parameters}=>",
+        rf"\bfor\s*\(\s*(?:const|let|var)\s+{own}\s+of\s+(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\)",
+        rf"(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\.\s*(?:forEach|map|flatMap|filter|find|some|every)\(\s*{parameters}=>",
     )
     functions = (
         rf"\bfunction\s+(?P<function>[\w$]+)\s*{parameters}(?=\{{)",
         rf"\b(?:const|let|var)\s+(?P<function>[\w$]+)\s*=\s*{parameters}=>",
     )
-    if (found := _around(lists, code, at)) is not None:
-        yield from _listed(found["list"], found.start("list"), code)
-    elif (found := _around(functions, code, at)) is not None:
-        yield from _called(found["function"], code)
+    if (found := _find_enclosing(lists, code, at)) is not None:
+        yield from _find_list_items(found["list"], found.start("list"), code)
+    elif (found := _find_enclosing(functions, code, at)) is not None:
+        yield from _find_call_arguments(found["function"], code)
     else:
-        said = _before(rf"\b(?:const|let|var)\s+{own}\b(?:{_SAID}([\"'`])({BLANK}+)\1\s*(?=as\b|[;,\n]|\Z))?", code, at)
-        there = [each for each in said if _reaches(code, each.end(), at, statements=True)]
-        if there and there[-1][2] and there[-1][0].startswith("const"):
-            yield *there[-1].span(2), False
+        declarations = _search_before(
+            rf"\b(?:const|let|var)\s+{own}\b(?:{_INITIALIZER}([\"'`])({BLANK}+)\1\s*(?=as\b|[;,\n]|\Z))?", code, at
+        )
+        in_scope = [each for each in declarations if _is_in_scope(code, each.end(), at, statements=True)]
+        if in_scope and in_scope[-1][2] and in_scope[-1][0].startswith("const"):
+            yield *in_scope[-1].span(2), False
 
 
-def _before(pattern: str, code: str, at: int) -> Iterator[re.Match[str]]:
+def _search_before(pattern: str, code: str, at: int) -> Iterator[re.Match[str]]:
     """What stands before a place, as far as a person would look."""
-    return re.compile(pattern).finditer(code, max(0, at - _FARTHEST), at)
+    return re.compile(pattern).finditer(code, max(0, at - _MAX_LOOKBEHIND), at)
 
 
-def _around(begins: Iterable[str], code: str, at: int) -> re.Match[str] | None:
+def _find_enclosing(begins: Iterable[str], code: str, at: int) -> re.Match[str] | None:
     """The beginning of the code around a place, if it has one of these forms."""
-    found = (each for pattern in begins for each in _before(pattern, code, at))
-    return next((each for each in found if _reaches(code, each.end(), at)), None)
+    found = (each for pattern in begins for each in _search_before(pattern, code, at))
+    return next((each for each in found if _is_in_scope(code, each.end(), at)), None)
 
 
-def _called(function: str, code: str) -> Iterator[tuple[int, int, bool]]:
+def _find_call_arguments(function: str, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings that a function is called with."""
     called = rf"(?<![\w$.]){re.escape(function)}(?:<[^<>()]*>)?\(\s*([\"'`])({BLANK}+)\1\s*(,)?"
     yield from ((*found.span(2), found[3] is not None) for found in re.finditer(called, code))
 
 
-def _listed(written: str, at: int, code: str) -> Iterator[tuple[int, int, bool]]:
+def _find_list_items(written: str, at: int, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings of a list, or of the constant with this name."""
     if not written.startswith("["):
-        found = re.search(rf"\bconst\s+{re.escape(written)}{_SAID}(?={_STRINGS})", code)
+        found = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRINGS})", code)
         if found is None:
             return
         at = found.end()
     yield from ((*each.span(2), False) for each in _STRING.finditer(code, at, code.index("]", at)))
 
 
-def _reaches(code: str, begin: int, at: int, *, statements: bool = False) -> bool:
+def _is_in_scope(code: str, begin: int, at: int, *, statements: bool = False) -> bool:
     """Whether the block or the statement that begins here goes on until there.
 
     Args:
         statements: whether other statements of the same block count, too.
     """
     depth = 0
-    for sign in _SIGN.finditer(code, begin, at):
-        depth += (sign[0] in "{([") - (sign[0] in "})]")
-        if depth < 0 or (depth == 0 and sign[0] in "};" and not statements):
+    for delimiter in _DELIMITER.finditer(code, begin, at):
+        depth += (delimiter[0] in "{([") - (delimiter[0] in "})]")
+        if depth < 0 or (depth == 0 and delimiter[0] in "};" and not statements):
             return False
     return True

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator
 from importlib import import_module
 from typing import Final, TypeAlias
 
-from .use import Use
+from .use import EnvRead
 
-Reader: TypeAlias = Callable[[str], Iterator[Use]]
+EnvReader: TypeAlias = Callable[[str], Iterator[EnvRead]]
 
 _BY_EXTENSION: Final = {
     "py": "python.uses",
@@ -39,7 +39,7 @@ def is_compose(file: str) -> bool:
     return _COMPOSE.fullmatch(file) is not None
 
 
-def reader(file: str, begins: str) -> Reader | None:
+def find_reader(file: str, head: str) -> EnvReader | None:
     """The reader of a file; ``None`` if it has none.
 
     Args:
@@ -54,16 +54,16 @@ def reader(file: str, begins: str) -> Reader | None:
         named = "configurations.in_properties" if extension == "properties" else "configurations.of_spring"
     elif named is None and extension in ("yml", "yaml"):
         named = "configurations.in_yaml"
-    named = named or _BY_EXTENSION.get(extension) or _by_interpreter(begins)
+    named = named or _BY_EXTENSION.get(extension) or _find_by_interpreter(head)
     if named is None:
         return None
     module, _, name = named.partition(".")
-    made: Reader = getattr(import_module(f".{module}", __package__), name)
-    return made
+    reader: EnvReader = getattr(import_module(f".{module}", __package__), name)
+    return reader
 
 
-def _by_interpreter(begins: str) -> str | None:
-    found = re.match(r"#!\s*(?:\S*/)?(?:env\s+(?:-S\s+)?)?(?:\S*/)?([a-z]+)[0-9.]*\b", begins)
+def _find_by_interpreter(head: str) -> str | None:
+    found = re.match(r"#!\s*(?:\S*/)?(?:env\s+(?:-S\s+)?)?(?:\S*/)?([a-z]+)[0-9.]*\b", head)
     if found is None:
         return None
     return {

@@ -13,10 +13,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
-from .python_names import Values, values_of_names
+from .python_names import PossibleValues, find_possible_values
 from .quoting import LinePositions
 from .settings_classes import TYPES, SettingsClasses
-from .use import CAPITALS, NAME, Use
+from .use import UPPERCASE_NAME, VARIABLE_NAME, EnvRead
 
 _METHODS: Final = {"get": 1, "pop": 1, "setdefault": 0, "__getitem__": 9}  # the argument after which it is optional
 _READERS: Final = {  # the types of what django-environ's and environs' methods return
@@ -33,7 +33,7 @@ _READERS: Final = {  # the types of what django-environ's and environs' methods 
     **dict.fromkeys(("email", "email_url", "channels", "channels_url", "dj_db_url", "dj_cache_url"), None),
 }
 # the variables that django-environ's methods read without a name
-_UNNAMED: Final = {
+_DEFAULT_VARIABLES: Final = {
     **dict.fromkeys(("db", "db_url"), "DATABASE_URL"),
     **dict.fromkeys(("cache", "cache_url"), "CACHE_URL"),
     **dict.fromkeys(("email", "email_url"), "EMAIL_URL"),
@@ -53,10 +53,15 @@ _MENTIONED: Final = (
     "expandvars",
 )
 _IN_TEXT: Final = re.compile(r"\$(?:\{(\w+)\}|(\w+))", re.ASCII)
-_OURS: Final = ("resolve", "resolve_all", "secret", "database")  # this library's functions that take declarations
+_LIBRARY_FUNCTIONS: Final = (
+    "resolve",
+    "resolve_all",
+    "secret",
+    "database",
+)  # this library's functions that take declarations
 
 
-def uses(text: str) -> Iterator[Use]:
+def uses(text: str) -> Iterator[EnvRead]:
     """Every read; a file that is not Python has none."""
     if not any(word in text for word in _MENTIONED):
         return
@@ -67,12 +72,12 @@ def uses(text: str) -> Iterator[Use]:
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return
     nodes = list(ast.walk(tree))
-    module = Module(nodes)
+    module = PythonModule(nodes)
     for node in nodes:
         yield from module.uses(node)
 
 
-def in_notebook(text: str) -> Iterator[Use]:
+def in_notebook(text: str) -> Iterator[EnvRead]:
     """Every read of a code cell, at its line of the file; lines for the shell and for magic are left out."""
     try:
         document = json.loads(text)
@@ -84,7 +89,7 @@ def in_notebook(text: str) -> Iterator[Use]:
         if not isinstance(cell, Mapping) or cell.get("cell_type") != "code":
             continue
         places: list[int] = []
-        source = _source(cell)
+        source = _read_cell_lines(cell)
         for line in source:
             found = text.find(json.dumps(line)[1:-1], at)
             if found < 0:
@@ -96,13 +101,13 @@ def in_notebook(text: str) -> Iterator[Use]:
             yield use._replace(line=places[use.line - 1])
 
 
-def _source(cell: Mapping[str, Any]) -> list[str]:
+def _read_cell_lines(cell: Mapping[str, Any]) -> list[str]:
     source = cell.get("source", "")
     text = "".join(map(str, source)) if isinstance(source, list) else str(source)
     return text.splitlines(keepends=True)
 
 
-class Module:
+class PythonModule:
     """One file: its imports, by their names here, and its constants."""
 
     def __init__(self, nodes: Sequence[ast.AST]) -> None:
@@ -110,7 +115,7 @@ class Module:
         self._known: dict[str, str] = {}  # `environ` → `os.environ`
         self._constants: dict[str, str] = {}
         self._callers: dict[str, str] = {}  # functions that read, such as `env`, with the prefix of their names
-        self._beginnings: dict[ast.AST, str] = {}  # the prefixes of the names in one call
+        self._prefixes: dict[ast.AST, str] = {}  # the prefixes of the names in one call
         self._schemes: dict[str, dict[str | None, ast.expr]] = {}  # django-environ: Env(DEBUG=(bool, False))
         for node in nodes:
             if isinstance(node, ast.Import):
@@ -119,38 +124,38 @@ class Module:
                 self._known |= {each.asname or each.name: f"{node.module}.{each.name}" for each in node.names}
         for node in nodes:
             if isinstance(node, ast.Assign) and len(node.targets) == 1 and isinstance(node.targets[0], ast.Name):
-                self._assigned(node.targets[0].id, node.value)
+                self._record_assignment(node.targets[0].id, node.value)
         self._callers |= {name: "" for name, full in self._known.items() if full == "decouple.config"}
         for node in nodes:
-            self._begin(node)
+            self._record_prefix(node)
         self._settings = SettingsClasses(self, nodes)
 
-    def _assigned(self, name: str, value: ast.expr) -> None:
+    def _record_assignment(self, name: str, value: ast.expr) -> None:
         if isinstance(value, ast.Constant) and isinstance(value.value, str):
             self._constants[name] = value.value
         elif isinstance(value, ast.Call):
-            full = self.full(value.func)
+            full = self.resolve_name(value.func)
             if full in ("environ.Env", "environs.Env", "starlette.config.Config"):
-                said = {each.arg: self.text(each.value) for each in value.keywords}
-                self._callers[name] = said.get("env_prefix") or said.get("prefix") or ""
+                keywords = {each.arg: self.resolve_text(each.value) for each in value.keywords}
+                self._callers[name] = keywords.get("env_prefix") or keywords.get("prefix") or ""
                 self._schemes[name] = {each.arg: each.value for each in value.keywords}
         elif self._is_environment(value):
-            self._known[name] = self.full(value)
+            self._known[name] = self.resolve_name(value)
 
-    def _begin(self, node: ast.AST) -> None:
+    def _record_prefix(self, node: ast.AST) -> None:
         """Note a prefix: environs has ``with env.prefixed("X_"):``, django-environ ``env.prefix = "X_"``."""
         if isinstance(node, ast.With):
             for item in node.items:
                 call = item.context_expr
-                if isinstance(call, ast.Call) and call.args and self._called(call) == "prefixed":
+                if isinstance(call, ast.Call) and call.args and self._find_reader_method(call) == "prefixed":
                     for inner in (one for each in node.body for one in ast.walk(each) if isinstance(one, ast.Call)):
-                        self._beginnings[inner] = self._beginnings.get(inner, "") + (self.text(call.args[0]) or "")
+                        self._prefixes[inner] = self._prefixes.get(inner, "") + (self.resolve_text(call.args[0]) or "")
         elif isinstance(node, ast.Assign) and getattr(target := node.targets[0], "attr", "") == "prefix":
             name = getattr(getattr(target, "value", None), "id", "")
             if name in self._callers:
-                self._callers[name] = self.text(node.value) or ""
+                self._callers[name] = self.resolve_text(node.value) or ""
 
-    def _called(self, node: ast.Call) -> str | None:
+    def _find_reader_method(self, node: ast.Call) -> str | None:
         """The method that is called on a reader such as `env`; empty if the reader itself is called."""
         function = node.func
         if isinstance(function, ast.Name) and function.id in self._callers:
@@ -162,94 +167,94 @@ class Module:
     def imported(self) -> Collection[str]:
         return self._known
 
-    def uses(self, node: ast.AST) -> Iterator[Use]:
+    def uses(self, node: ast.AST) -> Iterator[EnvRead]:
         if isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Load):
             if self._is_environment(node.value):
-                yield from self._use(node.slice, optional=False)
+                yield from self._make_reads(node.slice, optional=False)
         elif isinstance(node, ast.Call):
-            yield from self._call(node)
+            yield from self._find_call_reads(node)
         elif isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.In | ast.NotIn):
             if self._is_environment(node.comparators[0]):
-                yield from self._use(node.left, optional=True)
+                yield from self._make_reads(node.left, optional=True)
         elif isinstance(node, ast.ClassDef):
             yield from self._settings.uses(node)
 
-    def _call(self, node: ast.Call) -> Iterator[Use]:
-        full, function = self.full(node.func), node.func
+    def _find_call_reads(self, node: ast.Call) -> Iterator[EnvRead]:
+        full, function = self.resolve_name(node.func), node.func
         for each in node.keywords:
             if each.arg == "envvar":  # an option of Click's or Typer's, which the command line may have instead
-                for name in _each(each.value):
-                    yield from self._use(name, optional=True)
+                for name in _list_elements(each.value):
+                    yield from self._make_reads(name, optional=True)
         if full in ("os.getenv", "os.getenvb"):
-            yield from self._first(node, optional=True)
+            yield from self._read_first_argument(node, optional=True)
         elif isinstance(function, ast.Attribute) and self._is_environment(function.value) and function.attr in _METHODS:
             optional = function.attr in ("get", "setdefault") or len(node.args) > _METHODS[function.attr]
-            yield from self._first(node, optional=optional)
+            yield from self._read_first_argument(node, optional=optional)
         elif full == "os.path.expandvars":
-            yield from self._expanded(node)
-        elif (method := self._called(node)) == "":
-            scheme = self._scheme(node)
-            cast = _cast(node) or (TYPES.get(getattr(scheme[0], "id", "")) if scheme else None)
-            yield from self._first(node, optional=_has_default(node) or len(scheme) > 1, type=cast)
+            yield from self._find_expandvars_reads(node)
+        elif (method := self._find_reader_method(node)) == "":
+            scheme = self._find_scheme(node)
+            cast = _find_cast(node) or (TYPES.get(getattr(scheme[0], "id", "")) if scheme else None)
+            yield from self._read_first_argument(node, optional=_has_default(node) or len(scheme) > 1, type=cast)
         elif method in _READERS:
-            yield from self._first(node, optional=_has_default(node), type=_READERS[method])
-            if not node.args and method in _UNNAMED and not any(each.arg == "var" for each in node.keywords):
-                unnamed = self._prefix(node) + _UNNAMED[method]
-                yield Use(unnamed, node.lineno, node.col_offset + 1, _has_default(node), _READERS[method])
+            yield from self._read_first_argument(node, optional=_has_default(node), type=_READERS[method])
+            if not node.args and method in _DEFAULT_VARIABLES and not any(each.arg == "var" for each in node.keywords):
+                unnamed = self._prefix(node) + _DEFAULT_VARIABLES[method]
+                yield EnvRead(unnamed, node.lineno, node.col_offset + 1, _has_default(node), _READERS[method])
         elif full == "dj_database_url.config" and not node.args:
-            yield Use("DATABASE_URL", node.lineno, node.col_offset + 1, True, "url")
-        elif full.startswith("factorywager.") and full.rpartition(".")[2] in _OURS and node.args:
+            yield EnvRead("DATABASE_URL", node.lineno, node.col_offset + 1, True, "url")
+        elif full.startswith("factorywager.") and full.rpartition(".")[2] in _LIBRARY_FUNCTIONS and node.args:
             named = any(each.arg == "service" for each in node.keywords)  # then it is an entry that is named
-            for name in () if named else _each(node.args[0]):
-                yield from self._use(name, optional=False)
+            for name in () if named else _list_elements(node.args[0]):
+                yield from self._make_reads(name, optional=False)
 
-    def _scheme(self, node: ast.Call) -> list[ast.expr]:
+    def _find_scheme(self, node: ast.Call) -> list[ast.expr]:
         """The type and the default of a variable that the constructor got."""
-        said = self._schemes.get(getattr(node.func, "id", ""), {})
-        scheme = said.get(self.text(node.args[0])) if node.args else None
-        return [] if scheme is None else _each(scheme)
+        keywords = self._schemes.get(getattr(node.func, "id", ""), {})
+        scheme = keywords.get(self.resolve_text(node.args[0])) if node.args else None
+        return [] if scheme is None else _list_elements(scheme)
 
-    def _expanded(self, node: ast.Call) -> Iterator[Use]:
+    def _find_expandvars_reads(self, node: ast.Call) -> Iterator[EnvRead]:
         """The variables in a text such as ``$NAME``, which stays as it is without the variable."""
-        for found in _IN_TEXT.finditer((self.text(node.args[0]) or "") if node.args else ""):
-            yield Use(found[1] or found[2], node.lineno, node.col_offset + 1, True)
+        for found in _IN_TEXT.finditer((self.resolve_text(node.args[0]) or "") if node.args else ""):
+            yield EnvRead(found[1] or found[2], node.lineno, node.col_offset + 1, True)
 
-    def _first(self, node: ast.Call, *, optional: bool, type: Any = None) -> Iterator[Use]:  # noqa: A002 - `Use.type`
+    def _read_first_argument(self, node: ast.Call, *, optional: bool, type: Any = None) -> Iterator[EnvRead]:  # noqa: A002 - `EnvRead.type`
         named = next((each.value for each in node.keywords if each.arg in ("key", "var")), None)
         first = node.args[0] if node.args else named
         if first is not None:
-            yield from self._use(first, optional=optional, type=type, prefix=self._prefix(node))
+            yield from self._make_reads(first, optional=optional, type=type, prefix=self._prefix(node))
 
     def _prefix(self, node: ast.Call) -> str:
         """The prefix that a library adds to the name in a call."""
         of = node.func.value if isinstance(node.func, ast.Attribute) else node.func
-        return self._callers.get(getattr(of, "id", ""), "") + self._beginnings.get(node, "")
+        return self._callers.get(getattr(of, "id", ""), "") + self._prefixes.get(node, "")
 
-    def _use(
+    def _make_reads(
         self,
         node: ast.expr,
         *,
         optional: bool,
-        type: Any = None,  # noqa: A002 - `Use.type`
+        type: Any = None,  # noqa: A002 - `EnvRead.type`
         prefix: str = "",
-    ) -> Iterator[Use]:
+    ) -> Iterator[EnvRead]:
         values = self._values.get(node) if isinstance(node, ast.Name) else None
         for each, more in ((node, False),) if values is None else values:
-            name = self.text(each)
-            if name is not None and (NAME if values is None else CAPITALS).fullmatch(name):
-                yield Use(prefix + name, each.lineno, each.col_offset + 1, optional or more, type)
+            name = self.resolve_text(each)
+            if name is not None and (VARIABLE_NAME if values is None else UPPERCASE_NAME).fullmatch(name):
+                yield EnvRead(prefix + name, each.lineno, each.col_offset + 1, optional or more, type)
 
     @cached_property
-    def _values(self) -> Mapping[ast.AST, Values]:
-        return values_of_names(self._nodes)
+    def _values(self) -> Mapping[ast.AST, PossibleValues]:
+        return find_possible_values(self._nodes)
 
-    def text(self, node: ast.expr | None) -> str | None:
+    def resolve_text(self, node: ast.expr | None) -> str | None:
         """The text of an expression, if it is a literal or a constant."""
         if isinstance(node, ast.Constant) and isinstance(node.value, str | bytes):
             return node.value if isinstance(node.value, str) else node.value.decode("ascii", "replace")
         return self._constants.get(node.id) if isinstance(node, ast.Name) else None
 
-    def full(self, node: ast.expr) -> str:
+    def resolve_name(self, node: ast.expr) -> str:
         """The dotted name of an expression, with its first part as the imports define it."""
         parts: list[str] = []
         while isinstance(node, ast.Attribute):
@@ -260,10 +265,10 @@ class Module:
         return ".".join([self._known.get(node.id, node.id), *reversed(parts)])
 
     def _is_environment(self, node: ast.expr) -> bool:
-        return self.full(node) in ("os.environ", "os.environb")
+        return self.resolve_name(node) in ("os.environ", "os.environb")
 
 
-def _each(node: ast.expr) -> list[ast.expr]:
+def _list_elements(node: ast.expr) -> list[ast.expr]:
     """The elements of a literal list, or the expression itself."""
     return node.elts if isinstance(node, ast.List | ast.Tuple) else [node]
 
@@ -272,7 +277,7 @@ def _has_default(node: ast.Call) -> bool:
     return len(node.args) > 1 or any(each.arg == "default" for each in node.keywords)
 
 
-def _cast(node: ast.Call) -> str | None:
+def _find_cast(node: ast.Call) -> str | None:
     for each in node.keywords:
         if each.arg == "cast" and isinstance(each.value, ast.Name):
             return TYPES.get(each.value.id)

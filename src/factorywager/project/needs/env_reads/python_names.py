@@ -9,10 +9,10 @@ import ast
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-Values: TypeAlias = Sequence[tuple[ast.expr, bool]]  # each with whether it is in a call with further arguments
+PossibleValues: TypeAlias = Sequence[tuple[ast.expr, bool]]  # each with whether it is in a call with further arguments
 
 
-def values_of_names(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, Values]:
+def find_possible_values(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, PossibleValues]:
     """What each use of a parameter or of a loop's variable may stand for, as far as this file shows.
 
     Args:
@@ -21,20 +21,20 @@ def values_of_names(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, Values]:
     calls: dict[str, list[ast.Call]] = {}
     lists: dict[str, ast.expr] = {}
     for node in nodes:
-        if isinstance(node, ast.Call) and (function := _function(node.func)):
+        if isinstance(node, ast.Call) and (function := _name_function(node.func)):
             calls.setdefault(function, []).append(node)
         elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
             lists[node.targets[0].id] = node.value
-    found: dict[ast.AST, Values] = {}
+    found: dict[ast.AST, PossibleValues] = {}
     for node in nodes:
-        for name, values in _bound(node, calls, lists):
+        for name, values in _find_bindings(node, calls, lists):
             found |= {each: values for each in ast.walk(node) if isinstance(each, ast.Name) and each.id == name}
     return found
 
 
-def _bound(
+def _find_bindings(
     node: ast.AST, calls: Mapping[str, Sequence[ast.Call]], lists: Mapping[str, ast.expr]
-) -> Iterator[tuple[str, Values]]:
+) -> Iterator[tuple[str, PossibleValues]]:
     """The names that a node gives to the code within it, and what they may stand for."""
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
         given = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
@@ -50,7 +50,7 @@ def _bound(
             yield loop.target.id, [(each, False) for each in getattr(among, "elts", ())]
 
 
-def _function(function: ast.expr) -> str:
+def _name_function(function: ast.expr) -> str:
     """The name of a function, or of a method of the same object, after ``self.``; empty for others."""
     if isinstance(function, ast.Attribute) and getattr(function.value, "id", "") in ("self", "cls"):
         return f"self.{function.attr}"

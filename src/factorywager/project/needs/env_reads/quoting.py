@@ -15,10 +15,10 @@ from typing import Final
 from ....model.named_tuple import NamedTuple
 
 BLANK: Final = "\0"
-_NO_LINE: Final = re.compile(r"[^\n]")
+_NOT_NEWLINE: Final = re.compile(r"[^\n]")
 
 
-class Quote(NamedTuple):
+class StringSyntax(NamedTuple):
     """One kind of string.
 
     Attributes:
@@ -34,7 +34,7 @@ class Quote(NamedTuple):
     code: str = ""
 
 
-class Syntax(NamedTuple):
+class LanguageSyntax(NamedTuple):
     """The form of a language's comments and strings.
 
     Attributes:
@@ -44,95 +44,97 @@ class Syntax(NamedTuple):
     """
 
     comments: tuple[tuple[str, str], ...]
-    quotes: tuple[Quote, ...]
+    quotes: tuple[StringSyntax, ...]
     expression: re.Pattern[str] | None = None
 
 
 # After these a slash begins an expression in JavaScript, else it divides (ECMA-262, 12: InputElementRegExp).
-_BEFORE_EXPRESSION: Final = re.compile(r"(?:^|[(,=:\[!&|?{};+\-*%~^<>]|\b(?:return|typeof|case|in|of))[ \t\r\n]*\Z")
+_BEFORE_REGEX: Final = re.compile(r"(?:^|[(,=:\[!&|?{};+\-*%~^<>]|\b(?:return|typeof|case|in|of))[ \t\r\n]*\Z")
 
-JAVASCRIPT: Final = Syntax(
+JAVASCRIPT: Final = LanguageSyntax(
     (("//", "\n"), ("/*", "*/"), ("<!--", "-->")),
-    (Quote('"'), Quote("'"), Quote("`", lines=True, code="${")),
+    (StringSyntax('"'), StringSyntax("'"), StringSyntax("`", lines=True, code="${")),
     re.compile(r"/(?![/*])(?:[^/\\\n\[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+/"),
 )
-GO: Final = Syntax((("//", "\n"), ("/*", "*/")), (Quote('"'), Quote("`", escapes=False, lines=True), Quote("'")))
-RUBY: Final = Syntax(
+GO: Final = LanguageSyntax(
+    (("//", "\n"), ("/*", "*/")), (StringSyntax('"'), StringSyntax("`", escapes=False, lines=True), StringSyntax("'"))
+)
+RUBY: Final = LanguageSyntax(
     (("\n=begin", "\n=end"), ("#", "\n")),
-    (Quote('"', lines=True, code="#{"), Quote("'", lines=True), Quote("`", code="#{")),
+    (StringSyntax('"', lines=True, code="#{"), StringSyntax("'", lines=True), StringSyntax("`", code="#{")),
 )
 
 
-def blanked(text: str, syntax: Syntax) -> str:
+def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
     """Return the text with its comments and string contents blanked; the length stays the same."""
-    made: list[str] = []
-    open_strings: list[tuple[Quote, int]] = []  # those whose code is read now, with the braces open in it
+    pieces: list[str] = []
+    open_strings: list[tuple[StringSyntax, int]] = []  # those whose code is read now, with the braces open in it
     braces = 0
     at = 0
     quotes = {quote.mark: quote for quote in syntax.quotes}
     ends = dict(syntax.comments)
-    marks = _marks(syntax)
+    marks = _compile_marks(syntax)
     while (found := marks.search(text, at)) is not None:
         mark, begin = found[0], found.start()
-        made.append(text[at:begin])
+        pieces.append(text[at:begin])
         at = found.end()
         quote = None
         if mark in ends:
             end = text.find(ends[mark], at)
             at = len(text) if end < 0 else end + (len(ends[mark]) if ends[mark] != "\n" else 0)
-            made.append(_NO_LINE.sub(" ", text[begin:at]))
+            pieces.append(_NOT_NEWLINE.sub(" ", text[begin:at]))
         elif mark in quotes:
-            made.append(mark)
+            pieces.append(mark)
             quote = quotes[mark]
-        elif mark == "/" and (after := _expression(text, begin, syntax)) is not None:
-            made.append("/" + BLANK * (after - at - 1) + "/")
+        elif mark == "/" and (after := _find_regex_end(text, begin, syntax)) is not None:
+            pieces.append("/" + BLANK * (after - at - 1) + "/")
             at = after
         elif mark == "}" and open_strings and not braces:
-            made.append(mark)
+            pieces.append(mark)
             quote, braces = open_strings.pop()
         else:
-            made.append(mark)
+            pieces.append(mark)
             braces += (mark == "{") - (mark == "}")
         if quote is not None:
-            at, opened = _string(text, at, quote, made)
+            at, opened = _blank_string(text, at, quote, pieces)
             if opened:
                 open_strings.append((quote, braces))
                 braces = 0
-    made.append(text[at:])
-    return "".join(made)
+    pieces.append(text[at:])
+    return "".join(pieces)
 
 
 @cache
-def _marks(syntax: Syntax) -> re.Pattern[str]:
+def _compile_marks(syntax: LanguageSyntax) -> re.Pattern[str]:
     """The marks that end plain code; the comments first, as ``/`` begins one too."""
     begins = [comment for comment, _ in syntax.comments] + [quote.mark for quote in syntax.quotes]
     return re.compile("|".join(map(re.escape, [*begins, *("/" if syntax.expression else ""), "{", "}"])))
 
 
 @cache
-def _ends(quote: Quote) -> re.Pattern[str]:
+def _compile_string_ends(quote: StringSyntax) -> re.Pattern[str]:
     """The marks that end a part of a string: its own, code, or the line's end if it has only one line."""
     ends = [re.escape(quote.mark), *([re.escape(quote.code)] if quote.code else []), *([] if quote.lines else ["\n"])]
     return re.compile(("" if not quote.escapes else r"(?P<escape>\\[\s\S])|") + "|".join(ends))
 
 
-def _string(text: str, at: int, quote: Quote, made: list[str]) -> tuple[int, bool]:
+def _blank_string(text: str, at: int, quote: StringSyntax, pieces: list[str]) -> tuple[int, bool]:
     """Blank a string from here to its end, or to code in it; returns where that is, and whether it is code."""
     begin = at
-    while (found := _ends(quote).search(text, at)) is not None:
+    while (found := _compile_string_ends(quote).search(text, at)) is not None:
         at = found.end()
         if not found.lastgroup:
-            made.append(_NO_LINE.sub(BLANK, text[begin : found.start()]))
+            pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin : found.start()]))
             if found[0] == "\n" and quote.mark != "\n":
                 return found.start(), False
-            made.append(found[0])
+            pieces.append(found[0])
             return at, found[0] != quote.mark
-    made.append(_NO_LINE.sub(BLANK, text[begin:]))
+    pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin:]))
     return len(text), False
 
 
-def _expression(text: str, at: int, syntax: Syntax) -> int | None:
-    if syntax.expression is None or not _BEFORE_EXPRESSION.search(text, max(0, at - 20), at):
+def _find_regex_end(text: str, at: int, syntax: LanguageSyntax) -> int | None:
+    if syntax.expression is None or not _BEFORE_REGEX.search(text, max(0, at - 20), at):
         return None
     found = syntax.expression.match(text, at)
     return found.end() if found else None

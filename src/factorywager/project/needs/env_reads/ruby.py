@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from .quoting import BLANK, RUBY, LinePositions, blanked
-from .use import NAME, Use
+from .quoting import BLANK, RUBY, LinePositions, blank_non_code
+from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(
     rf"(?<![\w.:])(?:::)?ENV\s*(?P<how>\[|\.fetch\s*\(?|\.key\?\s*\(?|\.dig\s*\(?|\.include\?\s*\(?|\.has_key\?\s*\(?)\s*"
@@ -18,39 +18,39 @@ _SEVERAL: Final = re.compile(
 )
 _STRING: Final = re.compile(rf"[\"']({BLANK}+)[\"']")
 _WORD: Final = re.compile(r"(?<=[\s\[(])([A-Za-z_]\w*)")
-_WRITTEN: Final = re.compile(r"\s*=(?![=~])")
-_ELSE: Final = re.compile(r"\s*(?:\|\||or\b|&\.|\?|\.present\?|\.presence|\.blank\?|\.nil\?|==|!=)")
+_ASSIGNMENT: Final = re.compile(r"\s*=(?![=~])")
+_FALLBACK: Final = re.compile(r"\s*(?:\|\||or\b|&\.|\?|\.present\?|\.presence|\.blank\?|\.nil\?|==|!=)")
 _TEMPLATE: Final = re.compile(r"<%[=#-]?(.*?)-?%>", re.DOTALL)
 
 
-def uses(text: str) -> Iterator[Use]:
+def uses(text: str) -> Iterator[EnvRead]:
     """Every read of a program."""
-    return _uses(text, 0, LinePositions(text))
+    return _find_reads(text, 0, LinePositions(text))
 
 
-def in_template(text: str) -> Iterator[Use]:
+def in_template(text: str) -> Iterator[EnvRead]:
     """Every read in the Ruby of a template."""
     lines = LinePositions(text)
     for part in _TEMPLATE.finditer(text):
         if not part[0].startswith("<%#"):
-            yield from _uses(part[1], part.start(1), lines)
+            yield from _find_reads(part[1], part.start(1), lines)
 
 
-def _uses(text: str, begin: int, lines: LinePositions) -> Iterator[Use]:
+def _find_reads(text: str, begin: int, lines: LinePositions) -> Iterator[EnvRead]:
     if "ENV" not in text:
         return
-    code = blanked(text, RUBY)
+    code = blank_non_code(text, RUBY)
     for found in _READ.finditer(code):
         name = text[found.start("text") : found.end("text")]
         how, after = found["how"], found["after"] or ""
-        if not NAME.fullmatch(name) or (how == "[" and _WRITTEN.match(code, found.end())):
+        if not VARIABLE_NAME.fullmatch(name) or (how == "[" and _ASSIGNMENT.match(code, found.end())):
             continue
         if how == "[":
-            optional = _ELSE.match(code, found.end()) is not None
+            optional = _FALLBACK.match(code, found.end()) is not None
         else:
             optional = not how.startswith(".fetch") or after not in ("", ")")
-        yield Use(name, *lines.place(begin + found.start("text")), optional=optional)
+        yield EnvRead(name, *lines.place(begin + found.start("text")), optional=optional)
     for found in _SEVERAL.finditer(code):
         for one in (_WORD if found[3] is None else _STRING).finditer(code, *found.span(2)):
             place = lines.place(begin + one.start(1))
-            yield Use(text[one.start(1) : one.end(1)], *place, optional=found[1] != "fetch_values")
+            yield EnvRead(text[one.start(1) : one.end(1)], *place, optional=found[1] != "fetch_values")

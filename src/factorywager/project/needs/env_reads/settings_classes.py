@@ -10,10 +10,10 @@ import ast
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from .use import Use
+from .use import EnvRead
 
 if TYPE_CHECKING:
-    from .python import Module
+    from .python import PythonModule
 
 # The manifest's name for each type to which pydantic converts a text.
 TYPES: Final = {
@@ -30,14 +30,14 @@ TYPES: Final = {
     "Path": "path",
     "FilePath": "path",
 }
-_TEXTS: Final = frozenset(  # further types that one text fills
+_SCALAR_TYPES: Final = frozenset(  # further types that one text fills
     ("Any", "Literal", "Enum", "Decimal", "datetime", "date", "time", "timedelta", "IPv4Address", "IPv6Address", "List")
 ).union(("Dict", "Set", "Tuple", "FrozenSet", "Sequence", "Mapping", "Pattern", "Secret", "DirectoryPath"))
 _OPTIONS: Final = {"prefix": "env_prefix", "delimiter": "env_nested_delimiter", "exact": "case_sensitive"}
-_DEEPEST: Final = 5  # models in models
+_MAX_DEPTH: Final = 5  # models in models
 
 
-class _Names(NamedTuple):
+class _NamingOptions(NamedTuple):
     """The options by which a class composes names.
 
     Attributes:
@@ -59,7 +59,7 @@ class SettingsClasses:
         nodes: all of the file.
     """
 
-    def __init__(self, module: Module, nodes: Sequence[ast.AST]) -> None:
+    def __init__(self, module: PythonModule, nodes: Sequence[ast.AST]) -> None:
         self._module = module
         self._classes = {node.name: node for node in nodes if isinstance(node, ast.ClassDef)}
         self._settings: set[str] = {"BaseSettings"}
@@ -67,80 +67,84 @@ class SettingsClasses:
             if any(base.rpartition(".")[2] in self._settings for base in self._bases(node)):
                 self._settings.add(name)
         self._inner = {
-            _annotation(each.annotation)
+            _name_annotation(each.annotation)
             for name in self._settings & self._classes.keys()
-            if self._names(self._classes[name]).delimiter
+            if self._read_naming_options(self._classes[name]).delimiter
             for each in self._classes[name].body
             if isinstance(each, ast.AnnAssign)
         }
 
-    def uses(self, node: ast.ClassDef) -> Iterator[Use]:
+    def uses(self, node: ast.ClassDef) -> Iterator[EnvRead]:
         """The variables that are read into a class; none if it is no class of settings."""
         if node.name in self._settings or "factorywager.Settings" in self._bases(node):
             # one within another may get all of its fields from there
-            yield from self._fields(node, self._names(node), (), optional=node.name in self._inner)
+            yield from self._find_field_reads(
+                node, self._read_naming_options(node), (), optional=node.name in self._inner
+            )
 
     def _bases(self, node: ast.ClassDef) -> list[str]:
-        return [self._module.full(base) for base in node.bases]
+        return [self._module.resolve_name(base) for base in node.bases]
 
-    def _fields(self, node: ast.ClassDef, names: _Names, above: tuple[str, ...], *, optional: bool) -> Iterator[Use]:
+    def _find_field_reads(
+        self, node: ast.ClassDef, names: _NamingOptions, above: tuple[str, ...], *, optional: bool
+    ) -> Iterator[EnvRead]:
         for each in node.body:
             if not isinstance(each, ast.AnnAssign) or not isinstance(each.target, ast.Name):
                 continue
-            name, kind = each.target.id, _annotation(each.annotation)
+            name, kind = each.target.id, _name_annotation(each.annotation)
             if name.startswith("_") or name == "model_config" or kind == "ClassVar":
                 continue
-            is_field = isinstance(each.value, ast.Call) and self._module.full(each.value.func).endswith(
+            is_field = isinstance(each.value, ast.Call) and self._module.resolve_name(each.value.func).endswith(
                 ("Field", "field")
             )
             field = each.value if is_field and isinstance(each.value, ast.Call) else None
-            may_lack = optional or _is_optional(each, field) or kind in self._settings
-            beginnings: list[tuple[str, ...]] = (
+            is_optional = optional or _is_optional(each, field) or kind in self._settings
+            prefixes: list[tuple[str, ...]] = (
                 [(*above, name)] if above else [(one,) for one in self._aliases(field)] or [(names.prefix + name,)]
             )
             model = self._classes.get(kind)
             if kind in self._settings and not names.delimiter:
                 continue  # it is read by itself
             if model is not None and names.delimiter and _has_fields(model):
-                for beginning in beginnings if len(above) < _DEEPEST else ():
-                    yield from self._fields(model, names, beginning, optional=may_lack)
+                for prefix in prefixes if len(above) < _MAX_DEPTH else ():
+                    yield from self._find_field_reads(model, names, prefix, optional=is_optional)
                 continue
-            if names.delimiter and kind in self._module.imported and kind not in TYPES and not _is_known(kind):
+            if names.delimiter and kind in self._module.imported and kind not in TYPES and not _is_scalar_type(kind):
                 continue  # a model of another file, perhaps, whose fields are not seen here
             has_alias = field is not None and not above and bool(self._aliases(field))
-            for beginning in beginnings:
-                text = names.delimiter.join(beginning)
+            for prefix in prefixes:
+                text = names.delimiter.join(prefix)
                 text = text if names.exact or has_alias else text.upper()
-                yield Use(text, each.lineno, each.col_offset + 1, may_lack or len(beginnings) > 1, TYPES.get(kind))
+                yield EnvRead(text, each.lineno, each.col_offset + 1, is_optional or len(prefixes) > 1, TYPES.get(kind))
 
-    def _names(self, node: ast.ClassDef, depth: int = 0) -> _Names:
+    def _read_naming_options(self, node: ast.ClassDef, depth: int = 0) -> _NamingOptions:
         """The options of a class, which override those of its bases."""
-        said: dict[str, Any] = {}
+        options: dict[str, Any] = {}
         for base in reversed(self._bases(node)):
             above = self._classes.get(base.rpartition(".")[2])
-            if above is not None and above is not node and depth < _DEEPEST:
-                said |= self._names(above, depth + 1)._asdict()
-        own = {**_in_config(node), **{each.arg: each.value for each in node.keywords if each.arg}}
+            if above is not None and above is not node and depth < _MAX_DEPTH:
+                options |= self._read_naming_options(above, depth + 1)._asdict()
+        own = {**_read_config_options(node), **{each.arg: each.value for each in node.keywords if each.arg}}
         for key, option in _OPTIONS.items():
             if option in own:
                 value = own[option]
                 is_on = isinstance(value, ast.Constant) and value.value is True
-                said[key] = is_on if key == "exact" else self._module.text(value) or ""
-        return _Names(**said)
+                options[key] = is_on if key == "exact" else self._module.resolve_text(value) or ""
+        return _NamingOptions(**options)
 
     def _aliases(self, field: ast.Call | None) -> list[str]:
-        text = self._module.text
+        text = self._module.resolve_text
         for each in field.keywords if field is not None else ():
             if each.arg in ("validation_alias", "alias", "env"):
                 asked = each.value.args if isinstance(each.value, ast.Call) else [each.value]
                 return [name for one in asked if (name := text(one)) is not None]
             if each.arg == "metadata" and isinstance(each.value, ast.Dict):  # of a dataclass
-                said = zip(each.value.keys, each.value.values, strict=True)
-                return [name for key, one in said if text(key) == "variable" and (name := text(one))]
+                options = zip(each.value.keys, each.value.values, strict=True)
+                return [name for key, one in options if text(key) == "variable" and (name := text(one))]
         return []
 
 
-def _in_config(node: ast.ClassDef) -> Mapping[str, ast.expr]:
+def _read_config_options(node: ast.ClassDef) -> Mapping[str, ast.expr]:
     """The options in ``model_config``, or in the class ``Config`` of pydantic 1."""
     for each in node.body:
         if isinstance(each, ast.ClassDef) and each.name == "Config":
@@ -165,20 +169,20 @@ def _has_fields(node: ast.ClassDef) -> bool:
     return any(isinstance(each, ast.AnnAssign) for each in node.body)
 
 
-def _is_known(kind: str) -> bool:
+def _is_scalar_type(kind: str) -> bool:
     """Whether a library's type is one that a single text fills."""
-    return kind in _TEXTS or kind.endswith(("Str", "Url", "Dsn", "Int", "Float", "Bytes"))
+    return kind in _SCALAR_TYPES or kind.endswith(("Str", "Url", "Dsn", "Int", "Float", "Bytes"))
 
 
-def _annotation(node: ast.expr) -> str:
+def _name_annotation(node: ast.expr) -> str:
     """The name of a type; of ``Optional[X]``, ``X | None`` and ``Annotated[X, …]`` that of X."""
     if isinstance(node, ast.BinOp):
-        return _annotation(node.right if _annotation(node.left) == "None" else node.left)
+        return _name_annotation(node.right if _name_annotation(node.left) == "None" else node.left)
     if isinstance(node, ast.Subscript):
-        outer = _annotation(node.value)
+        outer = _name_annotation(node.value)
         if outer in ("Optional", "Annotated"):
             inner = node.slice.elts[0] if isinstance(node.slice, ast.Tuple) else node.slice
-            return _annotation(inner)
+            return _name_annotation(inner)
         return outer
     if isinstance(node, ast.Constant):
         return str(node.value)

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from .quoting import LinePositions
-from .use import Use
+from .use import EnvRead
 
 _NAME: Final = "[A-Z][A-Z0-9_]*"  # by convention a variable of the environment is in capitals (POSIX.1, 8.1)
-_HERE: Final = re.compile(r"<<-?[ \t]*(?:\\|['\"])(\w+)")  # a document in which nothing is replaced
-_PASSED_OVER: Final = re.compile(
+_QUOTED_HEREDOC: Final = re.compile(r"<<-?[ \t]*(?:\\|['\"])(\w+)")  # a document in which nothing is replaced
+_NON_CODE: Final = re.compile(
     r"(?P<comment>(?<![^\s;&|(])#[^\n]*)|(?P<double>\"(?:[^\"\\]|\\.)*\")|(?P<single>'[^']*')|\\.", re.DOTALL
 )
 _READ: Final = re.compile(rf"(?<!\\)\$(?:(?P<bare>{_NAME})\b|\{{[#!]?(?P<name>{_NAME})(?P<how>:?[-=?+])?)")
@@ -19,12 +19,12 @@ _SET: Final = re.compile(
     rf"(?m)(?:^|[;&|({{\s])(?:(?:export|readonly|local|declare|typeset)\s+(?:-\w+\s+)*)?({_NAME})\+?="
     rf"|\bfor\s+({_NAME})\s+in\b|\bread\s+(?:-\w+\s+(?:\S+\s+)?)*({_NAME})\b|\bgetopts\s+\S+\s+({_NAME})\b"
 )
-_ENDED: Final = re.compile(r"[;\n&|]")  # a command, whose assignment holds after it
+_COMMAND_END: Final = re.compile(r"[;\n&|]")  # a command, whose assignment holds after it
 
 
-def uses(text: str) -> Iterator[Use]:
+def uses(text: str) -> Iterator[EnvRead]:
     """Every read of a variable that no earlier command sets."""
-    code, lines = _code(text), LinePositions(text)
+    code, lines = _blank_non_code(text), LinePositions(text)
     sets: dict[str, re.Match[str]] = {}
     for found in _SET.finditer(code):
         sets.setdefault(str(found[found.lastindex or 0]), found)
@@ -35,16 +35,16 @@ def uses(text: str) -> Iterator[Use]:
         if (
             before is None
             or before.start() > at
-            or (before.lastindex == 1 and not _ENDED.search(code, before.end(), at))
+            or (before.lastindex == 1 and not _COMMAND_END.search(code, before.end(), at))
         ):
             how = (found["how"] or "").removeprefix(":")
-            yield Use(found[group], *lines.place(at), optional=how in ("-", "=", "+") and bool(how))
+            yield EnvRead(found[group], *lines.place(at), optional=how in ("-", "=", "+") and bool(how))
 
 
-def _code(text: str) -> str:
+def _blank_non_code(text: str) -> str:
     """The text with comments and single-quoted strings blanked; in double quotes variables are read."""
-    text = _without_documents(text)
-    return _PASSED_OVER.sub(_blank, text)
+    text = _blank_heredocs(text)
+    return _NON_CODE.sub(_blank, text)
 
 
 def _blank(found: re.Match[str]) -> str:
@@ -53,13 +53,13 @@ def _blank(found: re.Match[str]) -> str:
     return re.sub(r"[^\n]", " ", found[0])
 
 
-def _without_documents(text: str) -> str:
+def _blank_heredocs(text: str) -> str:
     """Blank the here-documents with a quoted delimiter, line by line because there may be many."""
     lines, end = text.split("\n"), None
     for number, line in enumerate(lines):
         if end is not None:
             end = None if line.strip("\t ") == end else end
             lines[number] = " " * len(line)
-        elif (found := _HERE.search(line)) is not None:
+        elif (found := _QUOTED_HEREDOC.search(line)) is not None:
             end = found[1]
     return "\n".join(lines)

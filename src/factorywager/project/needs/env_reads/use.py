@@ -12,12 +12,12 @@ def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-CAPITALS: Final = re.compile(r"[A-Z][A-Z0-9_]*")  # what is hardly anything but a variable's name
+VARIABLE_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+UPPERCASE_NAME: Final = re.compile(r"[A-Z][A-Z0-9_]*")  # what is hardly anything but a variable's name
 
 # Variables that the system, a shell, a language's own tools or CI set for every program (POSIX.1, 8.3; the XDG base
 # directory specification; GitHub's and GitLab's documentation).  A project need not declare them, but it may.
-_SURROUNDINGS: Final = _words(
+_AMBIENT_NAMES: Final = _words(
     "HOME PATH PWD OLDPWD USER USERNAME LOGNAME SHELL SHLVL LANG LANGUAGE TERM COLORTERM TZ TMPDIR TEMP TMP HOSTNAME "
     "UID EUID PPID RANDOM SRANDOM SECONDS LINENO IFS PS0 PS1 PS2 PS3 PS4 OPTARG OPTIND OPTERR REPLY FUNCNAME BASHPID "
     "BASHOPTS SHELLOPTS PROMPT_COMMAND PROMPT_DIRTRIM HISTCMD HISTFILE HISTSIZE HISTCONTROL DIRSTACK GROUPS MAPFILE "
@@ -29,13 +29,13 @@ _SURROUNDINGS: Final = _words(
     "CGO_ENABLED CARGO_HOME JAVA_HOME DJANGO_SETTINGS_MODULE NEXT_RUNTIME NEXT_PHASE VERCEL VERCEL_ENV VERCEL_URL "
     "NETLIFY CLOUDFLARE_INCLUDE_PROCESS_ENV"
 )
-_SURROUNDING: Final = re.compile(
+_AMBIENT_PATTERN: Final = re.compile(
     r"(?:LC|XDG|BASH|GITHUB|RUNNER|CI|npm_config|npm_package|PYTEST)_[A-Za-z0-9_]+"  # but their tokens: see below
 )
-_NOT_SET_BY_ALL: Final = re.compile(r".*(?:TOKEN|PASSWORD|SECRET|KEY)")
+_CREDENTIAL_NAME: Final = re.compile(r".*(?:TOKEN|PASSWORD|SECRET|KEY)")
 
 
-class Use(NamedTuple):
+class EnvRead(NamedTuple):
     """One read of an environment variable in source code.
 
     Attributes:
@@ -52,8 +52,8 @@ class Use(NamedTuple):
     type: Any = None
 
 
-def is_surrounding(name: str) -> bool:
+def is_ambient_variable(name: str) -> bool:
     """Whether a variable belongs to the system or to tools, so that a project need not declare it."""
-    if name in _SURROUNDINGS:
+    if name in _AMBIENT_NAMES:
         return True
-    return _SURROUNDING.fullmatch(name) is not None and _NOT_SET_BY_ALL.fullmatch(name) is None
+    return _AMBIENT_PATTERN.fullmatch(name) is not None and _CREDENTIAL_NAME.fullmatch(name) is None

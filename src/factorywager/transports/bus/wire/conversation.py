@@ -25,18 +25,18 @@ from .message import (
     SIGNATURE,
     MethodCall,
 )
-from .received import LARGEST_HEADER, Frames, Received
+from .received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
 
 BUS_NAME: Final = "org.freedesktop.DBus"
 PROPERTIES: Final = "org.freedesktop.DBus.Properties"
 
 # A bus refuses the 129th unanswered call of a connection by default (dbus-daemon(1), max_replies_per_connection).
 # Calls beyond half of that wait on our side.
-MOST_UNANSWERED: Final = 64
+MAX_PENDING_CALLS: Final = 64
 
 # Queue limits of one subscription, so that a flood of signals cannot exhaust memory.  Our choice.
-MOST_UNTAKEN: Final = 50_000
-LARGEST_UNTAKEN: Final = 16 * 1024 * 1024
+MAX_QUEUED_SIGNALS: Final = 50_000
+MAX_QUEUED_BYTES: Final = 16 * 1024 * 1024
 
 
 def call_bus(method: str, *texts: str) -> MethodCall:
@@ -59,7 +59,7 @@ def name_owner(name: str) -> MethodCall:
     return call_bus("GetNameOwner", name)
 
 
-def is_owner_change(message: Received, name: str) -> bool:
+def is_owner_change(message: IncomingMessage, name: str) -> bool:
     """Whether the bus reports that a name has another owner; others can send such a signal, but not as the bus."""
     fields = message.fields
     return (
@@ -78,40 +78,40 @@ def remove_match(rule: str) -> MethodCall:
     return call_bus("RemoveMatch", rule)
 
 
-def error_name(message: Received) -> str | None:
+def error_name(message: IncomingMessage) -> str | None:
     """The name of an error reply; ``None`` for a result."""
     if message.kind != ERROR:
         return None
     return str(message.fields.get(ERROR_NAME) or "org.freedesktop.DBus.Error.Failed")
 
 
-def error_text(message: Received) -> str:
+def error_text(message: IncomingMessage) -> str:
     """The text of an error reply; empty if it has none."""
     return str(message.body[0]) if message.body and isinstance(message.body[0], str) else ""
 
 
-def sender(message: Received) -> str | None:
+def sender(message: IncomingMessage) -> str | None:
     return message.fields.get(SENDER)
 
 
-def path(message: Received) -> str | None:
+def path(message: IncomingMessage) -> str | None:
     return message.fields.get(PATH)
 
 
-def interface(message: Received) -> str | None:
+def interface(message: IncomingMessage) -> str | None:
     return message.fields.get(INTERFACE)
 
 
-def member(message: Received) -> str | None:
+def member(message: IncomingMessage) -> str | None:
     return message.fields.get(MEMBER)
 
 
-def signature(message: Received) -> str:
+def signature(message: IncomingMessage) -> str:
     """The types of the body; empty if it has none."""
     return message.fields.get(SIGNATURE) or ""
 
 
-def body(message: Received, types: str) -> tuple[Any, ...]:
+def body(message: IncomingMessage, types: str) -> tuple[Any, ...]:
     """A reply's values, checked to have these types.
 
     Raises:
@@ -121,7 +121,7 @@ def body(message: Received, types: str) -> tuple[Any, ...]:
     return message.body
 
 
-def expect(message: Received, types: str) -> None:
+def expect(message: IncomingMessage, types: str) -> None:
     """Raise `PlatformError` if a reply's values have other types than these."""
     if message.fields.get(SIGNATURE, "") != types:
         raise PlatformError(
@@ -144,19 +144,19 @@ class Exchange:
 
     def __init__(self, serials: range) -> None:
         self.serials = serials
-        self.replies: list[Received | None] = [None] * len(serials)
+        self.replies: list[IncomingMessage | None] = [None] * len(serials)
         self._missing = len(serials)
         self.error: StoreError | None = None
         self.settled = False
         self.on_settled: Callable[[], None] | None = None
 
-    def result(self) -> list[Received]:
+    def result(self) -> list[IncomingMessage]:
         """The replies of a settled exchange, or its error."""
         if self.error is not None:
             raise again(self.error)
         return self.replies  # type: ignore[return-value]  # none is missing
 
-    def _arrive(self, message: Received, serial: int) -> None:
+    def _arrive(self, message: IncomingMessage, serial: int) -> None:
         self.replies[serial - self.serials.start] = message
         self._missing -= 1
         if self._missing == 0:
@@ -178,10 +178,10 @@ class Subscription:
 
     __slots__ = ("_size", "error", "messages", "on_message", "vital", "wanted")
 
-    def __init__(self, wanted: Callable[[Received], bool], vital: bool) -> None:
+    def __init__(self, wanted: Callable[[IncomingMessage], bool], vital: bool) -> None:
         self.wanted = wanted
         self.vital = vital
-        self.messages: deque[Received] = deque()
+        self.messages: deque[IncomingMessage] = deque()
         self._size = 0  # bytes of all of them
         self.error: StoreError | None = None
         self.on_message: Callable[[], None] | None = None
@@ -190,7 +190,7 @@ class Subscription:
     def ready(self) -> bool:
         return bool(self.messages) or self.error is not None
 
-    def take(self) -> Received:
+    def take(self) -> IncomingMessage:
         """The oldest signal; raises the error that ended the connection if there is none."""
         if self.messages:
             message = self.messages.popleft()
@@ -199,9 +199,9 @@ class Subscription:
         assert self.error is not None
         raise again(self.error)
 
-    def _add(self, message: Received) -> None:
+    def _add(self, message: IncomingMessage) -> None:
         self._size += len(message.raw)
-        if len(self.messages) >= MOST_UNTAKEN or self._size > LARGEST_UNTAKEN:
+        if len(self.messages) >= MAX_QUEUED_SIGNALS or self._size > MAX_QUEUED_BYTES:
             raise PlatformError("too many unprocessed signals from the session bus")
         self.messages.append(message)
         self._notify()
@@ -225,11 +225,11 @@ class Router:
     def __init__(self) -> None:
         self.position = 0
         self._name = ""  # whose owners are heard
-        self._question: MethodCall | None = None  # who owns it
-        self._asked = 0  # the question's serial
-        self._heard = {BUS_NAME}
-        self._held: list[Received] = []  # what came before the answer, should a bus not keep the order
-        self._frames = Frames()
+        self._owner_query: MethodCall | None = None  # who owns it
+        self._owner_query_serial = 0  # the question's serial
+        self._trusted_senders = {BUS_NAME}
+        self._held: list[IncomingMessage] = []  # what came before the answer, should a bus not keep the order
+        self._frames = MessageFramer()
         self._serial = 0  # the latest call's
         self._pending: dict[int, Exchange] = {}
         self._subscriptions: list[Subscription] = []
@@ -242,42 +242,42 @@ class Router:
         data = b"".join(map(MethodCall.serialise, calls, serials))
         for serial in serials:
             self._pending[serial] = exchange
-        if self._question is not None:
+        if self._owner_query is not None:
             for call, serial in zip(calls, serials, strict=True):
-                if call is self._question:
-                    self._question, self._asked = None, serial
+                if call is self._owner_query:
+                    self._owner_query, self._owner_query_serial = None, serial
         return data, exchange
 
-    def hear_owner(self, name: str) -> MethodCall:
+    def trust_name_owner(self, name: str) -> MethodCall:
         """Accept the replies of a name's owner; returns the call to be sent that asks for the owner.
 
         The caller subscribes to the name's ``NameOwnerChanged`` before.  So the owner is known before anything that it
         sends, for the bus keeps the order.
         """
         self._name = name
-        self._question = name_owner(name)
-        return self._question
+        self._owner_query = name_owner(name)
+        return self._owner_query
 
-    def hear(self, owner: str) -> None:
+    def trust_sender(self, owner: str) -> None:
         """Accept the replies of one more connection, by its unique name."""
         if owner:
-            self._heard.add(owner)
+            self._trusted_senders.add(owner)
 
     @property
-    def torn(self) -> bool:
+    def has_partial_message(self) -> bool:
         """Whether only part of the latest message has arrived."""
-        return self._frames.torn
+        return self._frames.has_partial_message
 
     def has_room(self, calls: int) -> bool:
         """Whether so many more calls may be sent now."""
-        return len(self._pending) + calls <= MOST_UNANSWERED
+        return len(self._pending) + calls <= MAX_PENDING_CALLS
 
     def forget(self, exchange: Exchange) -> None:
         """No caller waits any more; replies that still arrive are dropped."""
         for serial in exchange.serials:
             self._pending.pop(serial, None)
 
-    def subscribe(self, wanted: Callable[[Received], bool], *, vital: bool = True) -> Subscription:
+    def subscribe(self, wanted: Callable[[IncomingMessage], bool], *, vital: bool = True) -> Subscription:
         """Keep the signals of a kind until they are taken.
 
         Args:
@@ -318,11 +318,11 @@ class Router:
             subscription.error = error
             subscription._notify()
 
-    def _dispatch(self, message: Received) -> None:
+    def _dispatch(self, message: IncomingMessage) -> None:
         kind = message.kind
         if kind == SIGNAL:
             if message.fields.get(MEMBER) == "NameOwnerChanged" and is_owner_change(message, self._name):
-                self.hear(message.body[2])  # an earlier owner may still answer what it was asked
+                self.trust_sender(message.body[2])  # an earlier owner may still answer what it was asked
             for subscription in list(self._subscriptions):
                 if subscription.wanted(message):
                     try:
@@ -335,14 +335,18 @@ class Router:
             fields = message.fields
             # A bus names the sender of what it passes on.  Flatpak's proxy names none when it refuses a call itself.
             sender = fields.get(SENDER, BUS_NAME)
-            if sender not in self._heard:
-                if self._asked and len(self._held) < MOST_UNANSWERED and len(message.raw) <= LARGEST_HEADER:
+            if sender not in self._trusted_senders:
+                if (
+                    self._owner_query_serial
+                    and len(self._held) < MAX_PENDING_CALLS
+                    and len(message.raw) <= MAX_HEADER_SIZE
+                ):
                     self._held.append(message)
                 return
             serial = fields.get(REPLY_SERIAL)
-            if serial == self._asked and sender == BUS_NAME and signature(message) == "s":
-                self._asked = 0
-                self.hear(message.body[0] if kind == METHOD_RETURN else "")
+            if serial == self._owner_query_serial and sender == BUS_NAME and signature(message) == "s":
+                self._owner_query_serial = 0
+                self.trust_sender(message.body[0] if kind == METHOD_RETURN else "")
                 held, self._held = self._held, []
                 for early in held:
                     self._dispatch(early)

@@ -17,10 +17,10 @@ from typing import Any, Final, TypeAlias
 from ....errors import PlatformError
 
 # Limits of one message, without its secrets, which are read elsewhere: a hundred thousand paths take 8 MiB.
-LARGEST_BODY: Final = 16 * 1024 * 1024
-MOST_VALUES: Final = 1_000_000
-DEEPEST: Final = 64  # containers within each other, variants included ("Valid Signatures", "Message Format")
-LONGEST_SIGNATURE: Final = 255
+MAX_BODY_SIZE: Final = 16 * 1024 * 1024
+MAX_VALUES: Final = 1_000_000
+MAX_DEPTH: Final = 64  # containers within each other, variants included ("Valid Signatures", "Message Format")
+MAX_SIGNATURE_LENGTH: Final = 255
 
 Type: TypeAlias = "str | tuple[str, tuple[Any, ...]]"  # a basic type or a variant, or a container and what is in it
 
@@ -32,13 +32,13 @@ ALIGNMENT: Final = {code: one.size for code, one in LITTLE_ENDIAN.items()} | {
 
 
 @lru_cache(maxsize=64)
-def types_of(signature: str) -> tuple[Type, ...]:
+def parse_type_signature(signature: str) -> tuple[Type, ...]:
     """The types that a signature names.
 
     Raises:
         ValueError: it is not a signature, or it has file descriptors, which no call here asks for.
     """
-    if len(signature) > LONGEST_SIGNATURE:
+    if len(signature) > MAX_SIGNATURE_LENGTH:
         raise ValueError("a signature is too long")
     found, at = [], 0
     while at < len(signature):
@@ -51,7 +51,7 @@ def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
     """The type that begins at ``at``, and where it ends."""
     code = signature[at]
     at += 1
-    if depth > DEEPEST:
+    if depth > MAX_DEPTH:
         raise ValueError("a signature is too deep")
     if code == "a":
         if signature[at] == "{":
@@ -91,7 +91,7 @@ class ValueReader:
         self._raw = raw
         self._readers = LITTLE_ENDIAN if little_endian else _big_endian()
         self._uint32 = self._readers["u"].unpack_from
-        self._left = MOST_VALUES
+        self._left = MAX_VALUES
 
     def read(self, signature: str, at: int, end: int) -> tuple[tuple[Any, ...], int]:
         """The values of these types from ``at`` on, and where they end, at most at ``end``.
@@ -99,7 +99,7 @@ class ValueReader:
         Raises:
             ValueError, LookupError, struct.error: the bytes do not match the signature, or exceed a limit.
         """
-        return self._members(types_of(signature), at, end, 0)
+        return self._members(parse_type_signature(signature), at, end, 0)
 
     def _members(self, types: tuple[Type, ...], at: int, end: int, depth: int) -> tuple[tuple[Any, ...], int]:
         values = []
@@ -110,7 +110,7 @@ class ValueReader:
 
     def _value(self, wanted: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
         self._left -= 1
-        if self._left < 0 or depth > DEEPEST:
+        if self._left < 0 or depth > MAX_DEPTH:
             raise ValueError("a message holds too many values")
         code = wanted if isinstance(wanted, str) else wanted[0]
         alignment = ALIGNMENT[code]
@@ -137,7 +137,7 @@ class ValueReader:
         return self._raw[begin:until].decode(), until + 1
 
     def _variant(self, signature: str, at: int, end: int, depth: int) -> tuple[tuple[str, Any], int]:
-        types = types_of(signature)
+        types = parse_type_signature(signature)
         if len(types) != 1:
             raise ValueError("a variant does not have exactly one type")
         value, at = self._value(types[0], at, end, depth + 1)
@@ -161,7 +161,7 @@ class ValueReader:
         return values, at
 
 
-def marshalled(signature: str, values: Sequence[Any]) -> bytes:
+def marshal_body(signature: str, values: Sequence[Any]) -> bytes:
     """A body with these values, whose types the signature names; `ValueReader` describes how Python has them.
 
     Raises:
@@ -174,7 +174,7 @@ def marshalled(signature: str, values: Sequence[Any]) -> bytes:
 
 def append(data: bytearray, signature: str, values: Sequence[Any]) -> None:
     """Add values to a message, or to a body, from whose beginning they are aligned."""
-    for one, value in zip(types_of(signature), values, strict=True):
+    for one, value in zip(parse_type_signature(signature), values, strict=True):
         _append(data, one, value)
 
 
@@ -222,9 +222,9 @@ def _is_path(text: str) -> bool:
     return text[:1] == "/" != text[-1] and "//" not in text and elements.isascii() and elements.isidentifier()
 
 
-def marshalled_paths(paths: Sequence[str], last: str) -> bytes:
+def marshal_paths(paths: Sequence[str], last: str) -> bytes:
     """A body ``aoo``."""
-    array = b"".join(map(marshalled_text, paths))
+    array = b"".join(map(marshal_text, paths))
     # the array's length ends where its last path does, without what only aligns the next value
     length = len(array) - (3 - len(paths[-1].encode()) % 4 if paths else 0)
     text = last.encode()
@@ -232,13 +232,13 @@ def marshalled_paths(paths: Sequence[str], last: str) -> bytes:
 
 
 @lru_cache(maxsize=4096)
-def marshalled_text(text: str) -> bytes:
+def marshal_text(text: str) -> bytes:
     """Its length, its bytes, a NUL, and zeros up to the next multiple of 4.  Not for secrets: texts are kept."""
     data = text.encode()
     return len(data).to_bytes(4, "little") + data + bytes(4 - len(data) % 4)
 
 
-def marshalled_bytes(data: bytes) -> bytes:
+def marshal_bytes(data: bytes) -> bytes:
     """Their number, the bytes, and zeros up to the next multiple of 4."""
     return len(data).to_bytes(4, "little") + data + bytes(-len(data) % 4)
 
@@ -288,7 +288,7 @@ class MethodCall:
             fields.append((SIGNATURE, ("g", signature)))
         data = bytearray(12)  # what comes before the fields: they are aligned from the message's beginning
         append(data, "a(yv)", (fields,))
-        self._join(bytes(data[12:]) + bytes(-len(data) % 8), marshalled(signature, arguments))
+        self._join(bytes(data[12:]) + bytes(-len(data) % 8), marshal_body(signature, arguments))
 
     def with_body(self, body: bytes) -> MethodCall:
         """The same call with another body of the same types."""

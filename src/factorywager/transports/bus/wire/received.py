@@ -1,7 +1,7 @@
-"""`Received`: an incoming message; its header is read at once, its body when it is first used.
+"""`IncomingMessage`: an incoming message; its header is read at once, its body when it is first used.
 
-Making Python objects is most of a reply's cost.  So headers, and bodies that hold secrets (through `Received.raw`),
-have readers of their own; everything else goes through the general `ValueReader`.
+Making Python objects is most of a reply's cost.  So headers, and bodies that hold secrets (through
+`IncomingMessage.raw`), have readers of their own; everything else goes through the general `ValueReader`.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ....errors import PlatformError
-from .message import LARGEST_BODY, METHOD_CALL, SIGNAL, SIGNATURE, ValueReader
+from .message import MAX_BODY_SIZE, METHOD_CALL, SIGNAL, SIGNATURE, ValueReader
 
 # D-Bus Specification, "Message Format": 128 MiB, header and body.
-LARGEST_MESSAGE: Final = 128 * 1024 * 1024
+MAX_MESSAGE_SIZE: Final = 128 * 1024 * 1024
 # Our choice: a header has names of at most 255 bytes and a path, so a tenth of this is already unusual.
-LARGEST_HEADER: Final = 64 * 1024
+MAX_HEADER_SIZE: Final = 64 * 1024
 
 _PREFIX: Final = 16  # bytes that determine a message's length
 _LITTLE: Final = ord("l")
@@ -32,7 +32,7 @@ _KINDS: Final = {code: b"\x01" + kind.encode() + b"\0" for code, kind in _TYPES.
 _NOT_DBUS: Final = (ValueError, LookupError, RecursionError, struct.error)
 
 
-class Received:
+class IncomingMessage:
     """An incoming D-Bus message.
 
     Attributes:
@@ -65,9 +65,9 @@ class Received:
         """
         if self._body is None:
             try:
-                self._body, end = self._parsed()
+                self._body, end = self._parse_body()
             except _NOT_DBUS as error:
-                raise not_dbus(error) from None
+                raise make_protocol_error(error) from None
             self.expect_end(end)
         return self._body
 
@@ -77,27 +77,27 @@ class Received:
         if end != len(self.raw):
             raise PlatformError("the session bus sent a message with trailing data")
 
-    def _parsed(self) -> tuple[tuple[Any, ...], int]:
+    def _parse_body(self) -> tuple[tuple[Any, ...], int]:
         types = self.fields.get(SIGNATURE) or ""
         if not types:
             return (), self.start
-        if len(self.raw) - self.start > LARGEST_BODY:
+        if len(self.raw) - self.start > MAX_BODY_SIZE:
             raise PlatformError(f"the session bus sent an unexpectedly large message ({len(self.raw)} bytes)")
         return ValueReader(self.raw, little_endian=self.little_endian).read(types, self.start, len(self.raw))
 
 
-class Frames:
+class MessageFramer:
     """Cuts what is read from a connection into messages."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     @property
-    def torn(self) -> bool:
+    def has_partial_message(self) -> bool:
         """Whether only part of the latest message has arrived."""
         return bool(self._buffer)
 
-    def add(self, data: bytes) -> Iterator[Received]:
+    def add(self, data: bytes) -> Iterator[IncomingMessage]:
         """The messages that ``data`` completes.
 
         Raises:
@@ -107,25 +107,25 @@ class Frames:
         buffer += data
         while len(buffer) >= _PREFIX:
             try:
-                size = _announced(buffer)
+                size = _read_message_size(buffer)
                 if len(buffer) < size:
                     return
                 with memoryview(buffer) as view:  # a slice of the bytearray would copy the message twice
                     raw = bytes(view[:size])
-                message = Received(raw)
+                message = IncomingMessage(raw)
             except _NOT_DBUS as error:
-                raise not_dbus(error) from None
+                raise make_protocol_error(error) from None
             del buffer[:size]
             yield message
 
 
-def _announced(begun: bytearray) -> int:
+def _read_message_size(begun: bytearray) -> int:
     """The size of a message, from its first bytes; raises `PlatformError` if it exceeds a limit."""
     body, header = _LENGTHS[begun[0]].unpack_from(begun)
     size: int = _PREFIX + ((header + 7) & ~7) + body
-    if size > LARGEST_MESSAGE:
+    if size > MAX_MESSAGE_SIZE:
         raise PlatformError(f"the session bus announced a message that is too large ({size} bytes)")
-    if header > LARGEST_HEADER:
+    if header > MAX_HEADER_SIZE:
         raise PlatformError(f"the session bus announced a message header that is too large ({header} bytes)")
     return size
 
@@ -179,6 +179,6 @@ def _general_fields(raw: bytes) -> tuple[dict[int, Any], int]:
     return fields, position
 
 
-def not_dbus(error: Exception) -> PlatformError:
+def make_protocol_error(error: Exception) -> PlatformError:
     """The error for bytes that cannot be read.  It keeps only the cause's type, because the cause may quote them."""
     return PlatformError(f"the session bus sent an invalid D-Bus message ({type(error).__name__})")
