@@ -139,7 +139,7 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
         for name in _NAMES:
             del scripts[name]
             build_data["shared_scripts"][str(shutil.copy(client, client.with_name(name)))] = name
-        scripts["factorywager-plain"] = "factorywager.ready.plain:main"
+        scripts["factorywager-plain"] = "factorywager.cli.daemon.plain:main"
         build_data["tag"] = f"py3-none-{platform or re.sub('[-.]', '_', sysconfig.get_platform())}"
         build_data["pure_python"] = False
         return True

@@ -27,8 +27,8 @@ from judge import GOAL_HEADS, Outcome, described, goal_rows, judge, markdown  # 
 
 from bench import Bench  # noqa: E402
 from factorywager import __version__  # noqa: E402
-from factorywager.bench import report  # noqa: E402
-from factorywager.bench.measure import Measurement, Rounds, SkippedCase, measure  # noqa: E402
+from factorywager.addons.bench import report  # noqa: E402
+from factorywager.addons.bench.measure import Measurement, Rounds, SkippedCase, measure  # noqa: E402
 from factorywager.flow import blocking  # noqa: E402
 from factorywager.flow.progress import Progress  # noqa: E402
 

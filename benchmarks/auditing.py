@@ -11,10 +11,10 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from unittest import mock
 
-from factorywager.audit import writing
-from factorywager.audit.format.record import draft_record
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case
+from factorywager.middleware.audit import writing
+from factorywager.middleware.audit.format.record import draft_record
 
 GROUP = "one secret, recorded in the audit log"
 STATUS = "`fw status` with the audit log"

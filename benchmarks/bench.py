@@ -22,12 +22,12 @@ from readiness import NOT_COMPILED, Ready
 from vaults import GROUPS, Vaults, renamed
 
 from daemons import SERVICE, Keyring
-from factorywager.bench import peers
-from factorywager.bench.cases import CaseSet
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case, SkippedCase
-from factorywager.bench.scratch import make_entry_names
-from factorywager.bench.worker import Worker
+from factorywager.addons.bench import peers
+from factorywager.addons.bench.cases import CaseSet
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.scratch import make_entry_names
+from factorywager.addons.bench.worker import Worker
 
 _HERE = Path(__file__).parent
 _BIN = Path(sys.executable).parent

@@ -18,8 +18,8 @@ from typing import Final
 
 from projects import find_node
 
-from factorywager.bench.measure import SkippedCase
-from factorywager.bench.worker import Worker
+from factorywager.addons.bench.measure import SkippedCase
+from factorywager.addons.bench.worker import Worker
 from harness.web_server import Authority
 
 GROUPS = START, REQUEST, SENT, RECEIVED, MEMORY, INSTALL = (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import ExitStack
 
-from factorywager.bench.scratch import make_entry_names, make_test_value
+from factorywager.addons.bench.scratch import make_entry_names, make_test_value
 from harness.bus import Bus
 from harness.gnome_keyring import GnomeKeyring
 from harness.process import eventually

@@ -15,8 +15,8 @@ from typing import Final
 
 from readiness import Ready
 
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case
 from harness.git_server import GitServer
 
 GROUPS = NEAR, FAR = "git fetch, nothing new", "git fetch, nothing new, each answer after 50 ms"

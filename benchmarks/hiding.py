@@ -13,8 +13,8 @@ from typing import Final
 
 from running import project
 
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case
 
 GROUPS = PIPE, SHORT, TERMINAL = (
     "500 MB of a log through a pipe",

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
-from factorywager.bench.measure import Measurement
-from factorywager.bench.report import TIMES, format_quantity, format_significant
+from factorywager.addons.bench.measure import Measurement
+from factorywager.addons.bench.report import TIMES, format_quantity, format_significant
 
 Kind = Literal["ratio", "ns", "each", "over"]
 

@@ -21,8 +21,8 @@ from judge import markdown
 from readiness import MEMORY as WAITING
 
 from bench import COMMAND_LINE, MEMORY
-from factorywager.bench import chart, report
-from factorywager.bench.measure import Measurement
+from factorywager.addons.bench import chart, report
+from factorywager.addons.bench.measure import Measurement
 
 PICTURED: Final = ("one secret", "50 secrets", "1,000 secrets asked for at once", COMMAND_LINE)
 

@@ -13,8 +13,8 @@ from projects import Project, Projects
 from readiness import Ready
 from running import project
 
-from factorywager.bench.measure import CaseError, SkippedCase
-from factorywager.bench.worker import Worker
+from factorywager.addons.bench.measure import CaseError, SkippedCase
+from factorywager.addons.bench.worker import Worker
 
 GROUPS = SAME, ENTER, LEAVE = (
     "a prompt, nothing has changed",

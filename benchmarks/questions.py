@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from readiness import Ready
 
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case, SkippedCase
 
 GROUPS = GIT, DOCKER, OTHERS = ("git asks for a login", "docker asks for a login", "another tool asks for a token")
 

@@ -12,8 +12,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case, CaseError, SkippedCase
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case, CaseError, SkippedCase
 from harness.process import eventually
 from harness.ready_client import install, plain_calls, servers
 

@@ -10,10 +10,10 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from daemons import SERVICE
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case, SkippedCase
-from factorywager.bench.scratch import make_entry_names, make_test_value
-from factorywager.bench.worker import Worker
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.scratch import make_entry_names, make_test_value
+from factorywager.addons.bench.worker import Worker
 
 GROUPS = ONE, MANY, TIME, MEMORY = (
     "OpenBao: one secret",

@@ -14,8 +14,8 @@ from typing import Final
 from projects import Project, Projects
 from readiness import Ready
 
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import Case, SkippedCase
 
 GROUPS = IMPORTED_GET, IMPORTED_RUN, TIME, MORE, MEMORY = (
     "one of an imported project's 50 secrets, from the command line",

@@ -15,7 +15,7 @@ from typing import Final
 
 from judge import Goal
 
-from factorywager.bench.measure import Case, CaseError
+from factorywager.addons.bench.measure import Case, CaseError
 
 GROUPS = SYNC, COMPOSE = ("scaling: the first sync to a team file", "scaling: a chain of composed values")
 

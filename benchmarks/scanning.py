@@ -23,11 +23,11 @@ from collections.abc import Callable
 from pathlib import Path
 from statistics import median, quantiles
 
+from factorywager.addons.scan import scan as service
+from factorywager.addons.scan.scan import ScanReport, Scope
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.scan import scan as service
-from factorywager.scan.scan import ScanReport, Scope
 from factorywager.stores.memory import MemoryStore
 
 _ROUNDS = 7

@@ -14,12 +14,12 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from daemons import SERVICE
-from factorywager.bench import peers
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.library import LIBRARY_NAME
-from factorywager.bench.measure import Case, SkippedCase
-from factorywager.bench.scratch import make_entry_names, make_test_value
-from factorywager.bench.worker import Worker
+from factorywager.addons.bench import peers
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.library import LIBRARY_NAME
+from factorywager.addons.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.scratch import make_entry_names, make_test_value
+from factorywager.addons.bench.worker import Worker
 
 FRESH, ONE, MANY = GROUPS = ("vault: one secret, a whole process", "vault: one secret", "vault: 1,000 secrets")
 

@@ -229,7 +229,7 @@ def _no_skip(report: Any) -> Any:
 
 _SECRETS = frozenset(name for name, value in os.environ.items() if find_suspicion(name, value))
 
-# What tells programs of a bus, a screen, or where they run (stores/surroundings.py).
+# What tells programs of a bus, a screen, or where they run (stores/host_environment.py).
 _OF_THE_MACHINE = frozenset(
     {
         "CI",

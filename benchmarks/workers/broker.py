@@ -26,8 +26,8 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 
 from brokering import HOST, MEMORY, PORT, RECEIVED, REQUEST, SENT, START, TOKEN
 
-from factorywager.bench.measure import Case, CaseError, time_calls
-from factorywager.bench.worker import serve
+from factorywager.addons.bench.measure import Case, CaseError, time_calls
+from factorywager.addons.bench.worker import serve
 
 _SIZE = 64_000_000
 _PIECE = 1 << 20

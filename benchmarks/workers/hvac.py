@@ -20,9 +20,9 @@ def main(service: str, name: str | None = None) -> None:
     if name is not None:
         get(name)
         return
-    from factorywager.bench.measure import Case, time_calls
-    from factorywager.bench.scratch import make_entry_names
-    from factorywager.bench.worker import serve
+    from factorywager.addons.bench.measure import Case, time_calls
+    from factorywager.addons.bench.scratch import make_entry_names
+    from factorywager.addons.bench.worker import serve
 
     entries = make_entry_names(50)
     serve(

@@ -15,8 +15,8 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 
 from brokering import INSTALL
 
-from factorywager.bench.measure import Case, CaseError
-from factorywager.bench.worker import serve
+from factorywager.addons.bench.measure import Case, CaseError
+from factorywager.addons.bench.worker import serve
 from harness.isolated import Isolated
 from harness.package_registry import Registry
 from sandbox.projects import SANDBOX, set_up

@@ -1,4 +1,4 @@
-// A worker (src/factorywager/bench/worker.py) that measures keyring-rs, through @napi-rs/keyring, in one Bun process.
+// A worker (src/factorywager/addons/bench/worker.py) that measures keyring-rs, through @napi-rs/keyring, in one Bun process.
 // Arguments: SERVICE SIZE.  It writes SIZE entries, in the form of its own.
 import { Entry } from "@napi-rs/keyring";
 import { createInterface } from "node:readline";

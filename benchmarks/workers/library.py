@@ -6,13 +6,13 @@ import sys
 from contextlib import ExitStack
 from functools import cache
 
+from factorywager.addons.bench.baseline import DBusBaseline
+from factorywager.addons.bench.library import AsyncCases, BlockingCases
+from factorywager.addons.bench.measure import Case
+from factorywager.addons.bench.peers import EnvironmentPeers
+from factorywager.addons.bench.scratch import make_entry_names
+from factorywager.addons.bench.worker import serve
 from factorywager.aio import AsyncSecrets
-from factorywager.bench.floor import DBusBaseline
-from factorywager.bench.library import AsyncCases, BlockingCases
-from factorywager.bench.measure import Case
-from factorywager.bench.peers import EnvironmentPeers
-from factorywager.bench.scratch import make_entry_names
-from factorywager.bench.worker import serve
 from factorywager.blocking import Secrets
 
 _CACHE = 3600  # seconds; longer than a benchmark takes

@@ -1,4 +1,4 @@
-# Measures bash's prompt with a hook, by bash's own clock, and answers as `factorywager.bench.worker` describes.
+# Measures bash's prompt with a hook, by bash's own clock, and answers as `factorywager.addons.bench.worker` describes.
 # Arguments: KEY WHO PROJECT GROUP GROUP GROUP PROGRAM WORD…
 # The program prints the hook, which loads SECRET_0 in PROJECT.  The groups are those of `same`, `enter` and `leave`.
 exec 3<&0 </dev/null 2>/dev/null

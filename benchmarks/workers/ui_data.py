@@ -2,10 +2,10 @@
 
 import sys
 
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.ui.source import OverviewSource
 from factorywager.cli.reader import parse_options
 from factorywager.cli.registry import load_command
-from factorywager.overview.overview import Overview
-from factorywager.ui.source import OverviewSource
 
 shown: list[Overview] = []
 source = OverviewSource(parse_options(load_command("ui").Options, [], "fw"))

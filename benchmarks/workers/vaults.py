@@ -6,9 +6,9 @@ import sys
 from collections.abc import Callable
 from itertools import cycle
 
-from factorywager.bench.measure import Case, CaseError, time_calls
-from factorywager.bench.scratch import make_entry_names, make_test_value
-from factorywager.bench.worker import serve
+from factorywager.addons.bench.measure import Case, CaseError, time_calls
+from factorywager.addons.bench.scratch import make_entry_names, make_test_value
+from factorywager.addons.bench.worker import serve
 
 NAMES = make_entry_names(1000)
 

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from .api.pydantic_source import ProjectSource
     from .api.settings import Settings
     from .blocking import Secrets, load
-    from .chain.observers import Event, Outcome
     from .errors import FactoryWagerError
+    from .middleware.observers import Event, Outcome
     from .model import Change, ChangeKind, Info, Ref, Secret, Version
     from .model.operation import Caller
     from .stores.memory import MemoryStore
@@ -47,8 +47,8 @@ _HOME = {
     "Ref": ".model",
     "Secret": ".model",
     "Version": ".model",
-    "Event": ".chain.observers",
-    "Outcome": ".chain.observers",
+    "Event": ".middleware.observers",
+    "Outcome": ".middleware.observers",
     "MemoryStore": ".stores.memory",
     "load_ipython_extension": ".contrib.ipython",  # IPython looks for it here: `%load_ext factorywager`
 }

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     )
     from .api.project import More, Where
     from .model import Change, Version
-    from .model.several import PartialValues
+    from .model.partial_values import PartialValues
 
 T = TypeVar("T")
 

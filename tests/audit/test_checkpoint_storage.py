@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from audit.workshop import turned_on, write
-from factorywager.audit.checkpoint_storage import REF
 from factorywager.cli.main import main
+from factorywager.middleware.audit.checkpoint_storage import REF
 from harness.parts import require
 from harness.web_server import WebServer
 

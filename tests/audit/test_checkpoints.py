@@ -11,18 +11,18 @@ from pathlib import Path
 import pytest
 
 from audit.workshop import entries, operations, state, turned_on, verdict, write
-from factorywager.audit import checkpoints, pruning, switching, writing
-from factorywager.audit.format import note
-from factorywager.audit.format.ratchet import first_step
-from factorywager.audit.format.record import NO_CODE
-from factorywager.audit.format.state import encode
-from factorywager.audit.format.tree import MerkleTree
-from factorywager.audit.reading import LogReader
 from factorywager.errors import AccessDeniedError, AuthenticationError, CorruptError, NotFoundError
 from factorywager.flow.blocking import run
-from factorywager.ledger import signing
-from factorywager.ledger.signing import Signer, VerifyingKey
+from factorywager.middleware.audit import checkpoints, pruning, switching, writing
+from factorywager.middleware.audit.format import note
+from factorywager.middleware.audit.format.ratchet import first_step
+from factorywager.middleware.audit.format.record import NO_CODE
+from factorywager.middleware.audit.format.state import encode
+from factorywager.middleware.audit.format.tree import MerkleTree
+from factorywager.middleware.audit.reading import LogReader
 from factorywager.model import Secret
+from factorywager.records import signing
+from factorywager.records.signing import Signer, VerifyingKey
 
 # The leaves and roots of the tests that certificate-transparency-go and Go's tlog share.
 LEAVES = ["", "00", "10", "2021", "3031", "40414243", "5051525354555657", "606162636465666768696a6b6c6d6e6f"]

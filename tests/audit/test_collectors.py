@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 from audit.workshop import operations, state, turned_on, write
-from factorywager.audit import pruning, switching, writing
-from factorywager.audit.format.collectors import FORMATTERS
-from factorywager.audit.format.event import AuditEvent
-from factorywager.audit.format.record import LogRecord
 from factorywager.cli.main import main
 from factorywager.flow.blocking import run
+from factorywager.middleware.audit import pruning, switching, writing
+from factorywager.middleware.audit.format.collectors import FORMATTERS
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.format.record import LogRecord
 from factorywager.testing.waiting import eventually
 from harness.command_line import CommandLine
 from harness.parts import require

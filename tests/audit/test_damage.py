@@ -10,12 +10,12 @@ import sys
 import pytest
 
 from audit.workshop import lines, put, state, store, turned_on, verdict, write
-from factorywager.audit import anchors, checks, switching, walking, writing
-from factorywager.audit.format.checking import RecordPosition, check_segment
-from factorywager.audit.format.ratchet import advance_to, first_step, next_step
-from factorywager.audit.format.record import CODE, NO_CODE, decode_record, draft_record, encode_record
-from factorywager.audit.log import AuditLog
 from factorywager.cli.main import main
+from factorywager.middleware.audit import anchors, switching, verified_segments, walking, writing
+from factorywager.middleware.audit.format.checking import RecordPosition, check_segment
+from factorywager.middleware.audit.format.ratchet import advance_to, first_step, next_step
+from factorywager.middleware.audit.format.record import CODE, NO_CODE, decode_record, draft_record, encode_record
+from factorywager.middleware.audit.log import AuditLog
 from harness.repeats import often
 
 SEED = bytes(range(32))
@@ -80,7 +80,7 @@ def test_what_was_whole_is_only_compared(monkeypatch: pytest.MonkeyPatch) -> Non
     assert first_verdict.faults == []
     seen: list[int] = []
     monkeypatch.setattr(
-        checks, "check_segment", lambda data, *rest: seen.append(len(data)) or check_segment(data, *rest)
+        verified_segments, "check_segment", lambda data, *rest: seen.append(len(data)) or check_segment(data, *rest)
     )
     assert verdict().records == first_verdict.records
     assert not any(seen)
@@ -112,7 +112,7 @@ def test_a_large_log_is_checked_by_several_processes(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(3), raising=False)
     again: list[int] = []
     monkeypatch.setattr(
-        checks, "check_segment", lambda data, *rest: again.append(len(data)) or check_segment(data, *rest)
+        verified_segments, "check_segment", lambda data, *rest: again.append(len(data)) or check_segment(data, *rest)
     )
     found = verdict()
     assert (found.faults, found.end) == ([], state().step.number)

@@ -9,13 +9,14 @@ from typing import Any
 import pytest
 
 from audit.workshop import SERVICE, TOKEN, entries, operations, turned_on, verdict
-from factorywager import AsyncSecrets, Secrets, audit
-from factorywager.audit import anchors, switching
-from factorywager.audit.format.state import REQUIRED
-from factorywager.audit.log import AuditLog
+from factorywager import AsyncSecrets, Secrets
 from factorywager.errors import ArgumentValueError, DeadlineError, NotFoundError, UnrecordedError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
+from factorywager.middleware import audit
+from factorywager.middleware.audit import anchors, switching
+from factorywager.middleware.audit.format.state import REQUIRED
+from factorywager.middleware.audit.log import AuditLog
 from factorywager.model import Ref, Secret
 from factorywager.model.operation import Caller
 from factorywager.operations import Operations
@@ -144,7 +145,7 @@ def test_nobody_gets_a_value_without_a_record(monkeypatch: pytest.MonkeyPatch, b
         raise OSError(28, "no space")
 
     with monkeypatch.context() as disk:
-        disk.setattr("factorywager.transports.files.shared.write_at", full)
+        disk.setattr("factorywager.system.files.shared.write_at", full)
         for operation in (vault.get(TOKEN), vault.set(TOKEN, Secret("other")), vault.list(SERVICE)):
             with pytest.raises(UnrecordedError, match="no space left"):
                 run(operation)

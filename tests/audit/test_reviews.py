@@ -8,14 +8,14 @@ import time
 import pytest
 
 from audit.workshop import SERVICE, turned_on, write
-from factorywager.audit import switching, writing
-from factorywager.audit.commands.report import count_by_clause
-from factorywager.audit.format.event import AuditEvent
-from factorywager.audit.format.record import LogRecord
-from factorywager.audit.log import AuditLog
-from factorywager.audit.reviewing import Novelty, find_unusual_events
 from factorywager.blocking import Secrets
+from factorywager.cli.audit.commands.report import count_by_clause
 from factorywager.cli.main import EXIT_INTERRUPTED, main
+from factorywager.middleware.audit import switching, writing
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.format.record import LogRecord
+from factorywager.middleware.audit.log import AuditLog
+from factorywager.middleware.audit.reviewing import Novelty, find_unusual_events
 
 HOUR = 3600
 NOON = 1_800_014_400  # 12:00 UTC
@@ -68,7 +68,7 @@ def test_follow_prints_each_new_record_and_no_earlier_one(
     turned_on()
     write(2)
     pauses = iter((lambda: write(3), lambda: None, lambda: write(1), _interrupted))
-    monkeypatch.setattr("factorywager.audit.commands.show.sleep", lambda _: next(pauses)())
+    monkeypatch.setattr("factorywager.cli.audit.commands.show.sleep", lambda _: next(pauses)())
     assert main(["audit", "show", "--follow", "--json", "--service", SERVICE]) == EXIT_INTERRUPTED
     said = [json.loads(line) for line in capfdbinary.readouterr().out.splitlines()]
     assert [each["names"] for each in said] == [["entry-0"], ["entry-1"], ["entry-2"], ["entry-0"]]

@@ -17,18 +17,18 @@ from typing import Any
 
 import pytest
 
-from factorywager.audit import pruning, summaries, summary_files, switching, writing
-from factorywager.audit.format.record import RecordDraft, draft_record, peek_time
-from factorywager.audit.format.state import CLEAR_NAMES
-from factorywager.audit.log import AuditLog
-from factorywager.audit.reading import LogReader, TimeCutoff, find_window, iter_events
-from factorywager.audit.segments import Segment, list_segments
+from factorywager.addons.diagnostics.attention import is_use
+from factorywager.addons.diagnostics.overview.usage import EntryUsage, count_usage
 from factorywager.cli.main import main
 from factorywager.errors import StorageFullError
 from factorywager.flow.blocking import run
-from factorywager.health.attention import is_use
+from factorywager.middleware.audit import pruning, summaries, summary_files, switching, writing
+from factorywager.middleware.audit.format.record import RecordDraft, draft_record, peek_time
+from factorywager.middleware.audit.format.state import CLEAR_NAMES
+from factorywager.middleware.audit.log import AuditLog
+from factorywager.middleware.audit.reading import LogReader, TimeCutoff, find_window, iter_events
+from factorywager.middleware.audit.segments import Segment, list_segments
 from factorywager.model import Ref
-from factorywager.overview.usage import EntryUsage, count_usage
 
 from .workshop import SERVICE, _quiet, state, turned_on, verdict
 

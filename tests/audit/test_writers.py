@@ -14,15 +14,15 @@ from types import FrameType
 import pytest
 
 from audit.workshop import TOKEN, entries, lines, operations, read_of, state, turned_on, verdict, write
-from factorywager import audit
-from factorywager.audit import format as protocol
-from factorywager.audit import log as log_module
-from factorywager.audit import switching, writing
-from factorywager.audit.log import AuditLog
 from factorywager.errors import CorruptError, DeadlineError, ObserverWarning, StorageFullError
 from factorywager.flow.blocking import run
+from factorywager.middleware import audit
+from factorywager.middleware.audit import format as protocol
+from factorywager.middleware.audit import log as log_module
+from factorywager.middleware.audit import switching, writing
+from factorywager.middleware.audit.log import AuditLog
 from factorywager.model import Secret
-from factorywager.transports.files.shared import SharedFile
+from factorywager.system.files.shared import SharedFile
 from harness.disk import fill
 from harness.forks import die_at_line, fork, status_of
 from harness.repeats import often

@@ -6,16 +6,16 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from factorywager import chain as core
-from factorywager.audit import switching
-from factorywager.audit.format.record import RecordDraft, draft_record
-from factorywager.audit.format.state import LogState
-from factorywager.audit.log import AuditLog
-from factorywager.audit.reading import AuditEntry, LogReader
-from factorywager.audit.verifying import LogVerdict, verify
-from factorywager.audit.writing import read_log_state
-from factorywager.chain.links import MiddlewareStack
+from factorywager import middleware as core
 from factorywager.flow.blocking import run
+from factorywager.middleware.audit import switching
+from factorywager.middleware.audit.format.record import RecordDraft, draft_record
+from factorywager.middleware.audit.format.state import LogState
+from factorywager.middleware.audit.log import AuditLog
+from factorywager.middleware.audit.reading import AuditEntry, LogReader
+from factorywager.middleware.audit.verifying import LogVerdict, verify
+from factorywager.middleware.audit.writing import read_log_state
+from factorywager.middleware.stack import MiddlewareStack
 from factorywager.model import Ref, Secret
 from factorywager.model.operation import ANONYMOUS_CALLER
 from factorywager.operations import Operations

@@ -15,11 +15,11 @@ from urllib.parse import parse_qsl
 import pytest
 
 from factorywager import Secrets
+from factorywager.addons.leases.aws import AwsLeaseIssuer
 from factorywager.errors import AuthenticationError, FallbackWarning, InteractionNotAllowedError, LockedError
 from factorywager.flow import Deadline, Flow, Work, request
 from factorywager.flow.blocking import run
-from factorywager.flow.together import Gather
-from factorywager.leases.aws import AwsLeaseIssuer
+from factorywager.flow.gather import Gather
 from factorywager.model import Secret
 from factorywager.stores.aws import mfa
 from factorywager.stores.aws.store import AwsStore

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.entries.purging import purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import (
     AccessDeniedError,
     AuthenticationError,

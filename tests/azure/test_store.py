@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.entries.purging import purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref

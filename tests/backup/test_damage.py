@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from backup.workshop import SERVICE, Computer
-from factorywager import backup, stores
+from factorywager import stores
+from factorywager.addons import backup
 from factorywager.errors import AuthenticationError, CorruptError, StoreError
 from factorywager.model import Ref
 from harness.forks import die_at_line, fork, status_of

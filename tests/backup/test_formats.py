@@ -10,8 +10,8 @@ from pathlib import Path
 import pyrage
 import pytest
 
-from factorywager.backup import sheets
-from factorywager.backup.sheet_text import find_sheets
+from factorywager.cli.protect import sheets
+from factorywager.cli.protect.sheet_text import find_sheets
 from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError
 from factorywager.formats.age import file, keys
 from factorywager.formats.age.identities import read_identities

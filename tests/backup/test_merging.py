@@ -11,11 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from backup.workshop import SERVICE, Computer
-from factorywager.backup.merging import RestoreOutcome, merge_entry
+from factorywager.addons.backup.merging import RestoreOutcome, merge_entry
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.stores.abilities import Former
-from factorywager.stores.whole import FullEntry
+from factorywager.stores.full_entry import FullEntry
 from harness.repeats import often
 
 _FIRST = datetime(2026, 1, 1, 0, 0, 0, 1, UTC)

@@ -9,9 +9,9 @@ from collections.abc import Callable
 
 import pytest
 
-from factorywager.backup import sheets
-from factorywager.backup.sheet_text import find_sheets
-from factorywager.backup.sheet_words import WORDS
+from factorywager.cli.protect import sheets
+from factorywager.cli.protect.sheet_text import find_sheets
+from factorywager.cli.protect.sheet_words import WORDS
 
 
 def write_rows(cells: list[str], width: int = 4) -> str:

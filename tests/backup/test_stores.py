@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from backup.workshop import SERVICE, Computer
-from factorywager.backup.file import write_backup
-from factorywager.backup.gathering import BackupCollector
-from factorywager.backup.lines import BackupHeader, encode_backup
-from factorywager.backup.merging import RestoreOutcome
+from factorywager.addons.backup.collector import BackupCollector
+from factorywager.addons.backup.file import write_backup
+from factorywager.addons.backup.lines import BackupHeader, encode_backup
+from factorywager.addons.backup.merging import RestoreOutcome
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
@@ -25,7 +25,7 @@ from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from factorywager.stores.vault.wire import Mode
-from factorywager.transports.files import exchange
+from factorywager.system.files import exchange
 from harness.backups import KEY
 from harness.bus import Bus
 from harness.daemon import Daemon

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.model.home import config_directory
-from factorywager.transports.timers import ScheduledCommand
+from factorywager.system.timers import ScheduledCommand
 from harness.command_line import CommandLine
 
 KEY = "age1cxtmdxzys90qdesdlplz6zc3nyd4ha9wrxf5y5eq4q2gegv6g5aq3vq0qy"

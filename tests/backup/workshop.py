@@ -7,14 +7,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from factorywager.backup.file import open_backup, write_backup
-from factorywager.backup.gathering import BackupCollector
-from factorywager.backup.lines import BackupHeader, encode_backup
-from factorywager.backup.restoring import BackupRestorer
+from factorywager.addons.backup.collector import BackupCollector
+from factorywager.addons.backup.file import open_backup, write_backup
+from factorywager.addons.backup.lines import BackupHeader, encode_backup
+from factorywager.addons.backup.restorer import BackupRestorer
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.operations.rehearsal import DryRunOperations
+from factorywager.operations.dry_run import DryRunOperations
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
 from harness.backups import KEY

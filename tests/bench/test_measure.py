@@ -7,8 +7,8 @@ from itertools import pairwise
 
 import pytest
 
-from factorywager.bench import measure as measuring
-from factorywager.bench.measure import (
+from factorywager.addons.bench import measure as measuring
+from factorywager.addons.bench.measure import (
     Case,
     CaseError,
     Measurement,

@@ -8,9 +8,9 @@ from itertools import pairwise
 import pytest
 from benchmarks.judge import Goal, described, goal_rows, judge
 
-from factorywager.bench import chart, report
-from factorywager.bench.analysis import analyze_results
-from factorywager.bench.measure import Case, Measurement
+from factorywager.addons.bench import chart, report
+from factorywager.addons.bench.analysis import analyze_results
+from factorywager.addons.bench.measure import Case, Measurement
 
 _SVG = "{http://www.w3.org/2000/svg}"
 

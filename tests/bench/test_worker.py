@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.bench import peers
-from factorywager.bench.launcher import Launcher
-from factorywager.bench.measure import CaseError, SkippedCase
-from factorywager.bench.worker import JsonLineProcess, Worker
+from factorywager.addons.bench import peers
+from factorywager.addons.bench.launcher import Launcher
+from factorywager.addons.bench.measure import CaseError, SkippedCase
+from factorywager.addons.bench.worker import JsonLineProcess, Worker
 from harness.parts import require
 
 pytestmark = pytest.mark.external
 
 _WORKER = """
-from factorywager.bench.measure import SkippedCase, Case, CaseError
-from factorywager.bench.worker import serve
+from factorywager.addons.bench.measure import SkippedCase, Case, CaseError
+from factorywager.addons.bench.worker import serve
 def fail(count):
     raise CaseError("it said why")
 def leak(count):

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from factorywager.broker.certificates import CertificateAuthority
-from factorywager.broker.credential import BrokerCredential
+from factorywager.addons.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.credential import BrokerCredential
 
 from .running import API, Known, Running, credential
 from .upstream import Upstream

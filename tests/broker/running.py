@@ -14,8 +14,8 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from factorywager.broker.credential import BrokerCredential
-from factorywager.broker.proxy import Broker
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.proxy import Broker
 from factorywager.project.manifest.requests import parse_request_rule
 
 VALUE = "made-up-value-0123456789abcdef"

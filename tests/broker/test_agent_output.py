@@ -6,7 +6,7 @@ import base64
 
 import pytest
 
-from factorywager.broker.commands.mcp_programs import AgentOutput
+from factorywager.addons.broker.commands.mcp_programs import AgentOutput
 
 VALUE = b"made-up-value-7Qb2aZ93kQ"
 MASK = "[masked:API_TOKEN]"

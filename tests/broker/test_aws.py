@@ -21,8 +21,8 @@ from botocore.exceptions import ClientError
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.broker.exchange import ClientRequest, admit_request
-from factorywager.broker.refusal import Rejection
+from factorywager.addons.broker.exchange import ClientRequest, admit_request
+from factorywager.addons.broker.rejection import Rejection
 from harness.aws import REGION, Moto
 from harness.web_server import Authority
 

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.blocked_hosts import BlockedHosts, redact_host
-from factorywager.broker.hosts import HostPolicy, format_host_command, list_loopback_ports
-from factorywager.broker.name_server import NameServer
-from factorywager.broker.refusal import format_rule_command
-from factorywager.broker.uses import RuleUsageLog
+from factorywager.addons.broker.blocked_hosts import BlockedHosts, redact_host
+from factorywager.addons.broker.hosts import HostPolicy, format_host_command, list_loopback_ports
+from factorywager.addons.broker.name_server import NameServer
+from factorywager.addons.broker.rejection import format_rule_command
+from factorywager.addons.broker.usage_log import RuleUsageLog
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 
@@ -67,7 +67,7 @@ def test_secrets_are_removed_from_a_blocked_name() -> None:
 
 
 def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.broker.blocked_hosts._MAX_SERVERS", 2)
+    monkeypatch.setattr("factorywager.addons.broker.blocked_hosts._MAX_SERVERS", 2)
     blocked = BlockedHosts(str(tmp_path), None, lambda host, port: False)
     for name in "abca":
         blocked.record(f"{name}.test", 443, ())

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import pytest
 
-from factorywager.broker import certificates
+from factorywager.addons.broker import certificates
 
 
 @pytest.mark.parametrize("memory", [True, False], ids=["memory", "folder"])

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.database_url import rewrite_database_url
+from factorywager.addons.broker.database_url import rewrite_database_url
 from harness.client_table import SDKS
 from harness.parts import require
 from harness.web_server import Authority

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from factorywager.broker.database import parse_database_url
-from factorywager.broker.database_url import rewrite_database_url
-from factorywager.broker.redis_sessions import _find_password
+from factorywager.addons.broker.database import parse_database_url
+from factorywager.addons.broker.database_url import rewrite_database_url
+from factorywager.addons.broker.redis_sessions import _find_password
+from factorywager.addons.databases.postgresql import messages
 from factorywager.detection.login import Login
-from factorywager.transports.postgresql import messages
 from harness.parts import require
 from harness.ports import free_ports
 from harness.postgres import ADMIN, Postgres

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.broker.exchange import ClientRequest, admit_request
-from factorywager.broker.restorer import GrpcResponseMasker, ResponseMasker, build_replacements
+from factorywager.addons.broker.exchange import ClientRequest, admit_request
+from factorywager.addons.broker.response_masker import GrpcResponseMasker, ResponseMasker, build_replacements
 
 from .running import API, MARK, VALUE, credential
 

@@ -35,7 +35,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
     ],
 )
 def test_only_settings_that_run_nothing_are_harmless(key: str, value: str, is_harmless: bool) -> None:
-    from factorywager.broker.containment.git.policy import GitConfigPolicy
+    from factorywager.addons.sandbox.git.policy import GitConfigPolicy
 
     policy = GitConfigPolicy(["/made-up/shop"], ["/made-up/shop", "/made-up/state"])
     current = {"remote.origin.url": ["https://git.example.test/a.git"]}

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from hpack import Encoder
 from hyperframe.frame import Frame, HeadersFrame, SettingsFrame
 
-from factorywager.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.certificates import CertificateAuthority
 from harness.parts import node_home
 from harness.process import eventually
 

@@ -11,14 +11,14 @@ from queue import SimpleQueue
 
 import pytest
 
-from factorywager.broker import recovery
-from factorywager.broker.commands.mcp_server import MAX_TIMEOUT, build_server
+from factorywager.addons.broker import agent_variables
+from factorywager.addons.broker.commands.mcp_server import MAX_TIMEOUT, build_server
+from factorywager.addons.integrations.agent_variables import FORWARDED_VARIABLES, is_store_variable
+from factorywager.addons.integrations.setup.codex import TOOL_TIMEOUT
 from factorywager.errors import CorruptError
 from factorywager.running.environment import build_environment, read_own_environment
-from factorywager.tools.agent_variables import FORWARDED_VARIABLES, is_store_variable
-from factorywager.tools.integrations.codex import TOOL_TIMEOUT
-from factorywager.transports.bus import address
-from factorywager.transports.bus.address import BusAddress, session_bus_addresses
+from factorywager.system.bus import address
+from factorywager.system.bus.address import BusAddress, session_bus_addresses
 
 
 def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
@@ -28,28 +28,28 @@ def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
     own.mkdir()
     monkeypatch.setattr(address, "_RUNTIME", str(tmp_path))
     monkeypatch.setattr(address, "_has_own_home", lambda: True)
-    recovery.restore_variables({})
+    agent_variables.restore_variables({})
     assert os.environ["XDG_RUNTIME_DIR"] != str(own)
     for name in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"):
         monkeypatch.delenv(name, raising=False)
-    recovery.restore_variables({})
+    agent_variables.restore_variables({})
     assert "XDG_RUNTIME_DIR" not in os.environ  # there is no session
     (own / "bus").touch()
-    recovery.restore_variables({})
+    agent_variables.restore_variables({})
     assert session_bus_addresses() == [BusAddress(str(own / "bus"))]
 
 
 def test_settings_are_restored_and_store_tokens_stay_private(own_environment: None) -> None:
     os.environ["FACTORYWAGER_SERVICE"] = "from-the-entry"
     agent = {"FACTORYWAGER_PROFILE": "staging", "FACTORYWAGER_SERVICE": "x", "BAO_TOKEN": "made-up", "MODEL_KEY": "k"}
-    recovery.restore_variables(agent)
+    agent_variables.restore_variables(agent)
     assert [os.environ.get(name) for name in agent] == ["staging", "from-the-entry", "made-up", None]
     assert b"BAO_TOKEN" not in build_environment(read_own_environment(), {})
     assert build_environment(read_own_environment(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
 
 
 def test_a_caller_with_another_home_gets_nothing_restored(own_environment: None) -> None:
-    recovery.restore_variables({"HOME": "/home/somebody-else", "FACTORYWAGER_PROFILE": "staging"})
+    agent_variables.restore_variables({"HOME": "/home/somebody-else", "FACTORYWAGER_PROFILE": "staging"})
     assert "FACTORYWAGER_PROFILE" not in os.environ
 
 
@@ -72,16 +72,16 @@ def test_an_older_codex_entry_is_reported_where_nothing_is_restored(
 
 
 def test_given_values_are_not_packed_and_their_loss_is_reported(own_environment: None) -> None:
-    packed = recovery.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
-    assert recovery.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
+    packed = agent_variables.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
+    assert agent_variables.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
     assert (os.environ["MARK"], os.environ["GIVEN"]) == ("placeholder", "made-up")
     os.environ["FACTORYWAGER_BROKER_ENV"] = packed[:-8]
     with pytest.raises(CorruptError):
-        recovery.restore_variables({})
+        agent_variables.restore_variables({})
 
 
 def test_every_variable_that_a_store_reads_is_restored() -> None:
-    stores = Path(recovery.__file__).parents[1] / "stores"
+    stores = Path(agent_variables.__file__).parents[1] / "stores"
     sources = [path.read_text() for path in stores.glob("*/*.py")]
     names = {name for text in sources for name in re.findall(r'environ(?:ment)?(?:\.get\(|\[)f?"([A-Z_]+)', text)}
     names |= set(re.findall(r'^    "([A-Z_]+)",$', (stores / "programs.py").read_text(), re.MULTILINE))

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.certificates import CertificateAuthority
 
 from .running import API, MARK, VALUE, basic
 from .upstream import Upstream
@@ -22,8 +22,8 @@ MOST = 12 * MEBIBYTE  # above the peak at startup, which depends on the Python a
 
 PROGRAM = """
 import asyncio, json, socket, sys
-from factorywager.broker.credential import BrokerCredential
-from factorywager.broker.proxy import Broker
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.proxy import Broker
 from factorywager.project.manifest.requests import parse_request_rule
 
 host, port, mark, value, trusted = sys.argv[1:]

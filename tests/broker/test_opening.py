@@ -10,20 +10,20 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker import opening
-from factorywager.broker.certificates import CertificateAuthority
-from factorywager.broker.environment import collect_ca_bundle
-from factorywager.broker.refusal import Rejection
-from factorywager.broker.routes import Connector
+from factorywager.addons.broker import endpoint
+from factorywager.addons.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.environment import collect_ca_bundle
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector
 from factorywager.errors import UnavailableError
 
 from .running import API
 from .upstream import Upstream
 
-LATER = {"asyncio", "h11", "subprocess", "factorywager.broker.proxy"}
+LATER = {"asyncio", "h11", "subprocess", "factorywager.addons.broker.proxy"}
 PROGRAM = """
 import socket, sys
-from factorywager.broker.process_main import FolderFiles, BrokerEndpoint
+from factorywager.addons.broker.process_main import FolderFiles, BrokerEndpoint
 
 folder = FolderFiles(base=sys.argv[1])
 opening = BrokerEndpoint(folder, socket.create_server(("127.0.0.1", 0)))
@@ -45,9 +45,9 @@ def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment:
 
 
 def test_a_missing_package_is_told_before_the_command_starts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(opening, "find_spec", lambda name: None)
+    monkeypatch.setattr(endpoint, "find_spec", lambda name: None)
     with pytest.raises(UnavailableError, match="requires the `broker` extra") as raised:
-        opening.BrokerEndpoint(None, None)
+        endpoint.BrokerEndpoint(None, None)
     assert "broker" in raised.value.hint
 
 

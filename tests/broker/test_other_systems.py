@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from factorywager.broker import refusal
+from factorywager.addons.broker import rejection
 from harness.command_line import CommandLine
 
 
@@ -33,6 +33,6 @@ def test_windows_offers_only_rules_that_both_shells_take_literally(
     path: str, is_offered: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The agent chooses the path, and the user pastes the command."""
-    monkeypatch.setattr(refusal, "os", SimpleNamespace(name="nt"))
-    command = refusal.format_rule_command("TOKEN", f"GET a.test{path}")
+    monkeypatch.setattr(rejection, "os", SimpleNamespace(name="nt"))
+    command = rejection.format_rule_command("TOKEN", f"GET a.test{path}")
     assert command == (f'factorywager rule add TOKEN "GET a.test{path}"' if is_offered else "")

@@ -7,9 +7,9 @@ from urllib.parse import parse_qs, quote
 
 import pytest
 
-from factorywager.broker.credential import BrokerCredential
-from factorywager.broker.placeholder import make_placeholder
-from factorywager.broker.restorer import ResponseMasker, build_replacements
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.placeholder import make_placeholder
+from factorywager.addons.broker.response_masker import ResponseMasker, build_replacements
 from factorywager.detection.tokens import GENERAL, TOKENS, identify_token
 from factorywager.project.kinds.encoded import parse_issuer
 

@@ -12,10 +12,10 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
-from factorywager.broker.database_url import rewrite_database_url
+from factorywager.addons.broker.database_url import rewrite_database_url
+from factorywager.addons.databases.postgresql.scram import verifier
 from factorywager.cli.main import main
 from factorywager.detection.login import Login
-from factorywager.transports.postgresql.scram import verifier
 from harness.parts import require
 from harness.postgres import Postgres
 from harness.web_server import Authority

@@ -13,10 +13,10 @@ from ipaddress import ip_address
 
 import pytest
 
-from factorywager.broker import addresses
-from factorywager.broker.addresses import is_public
-from factorywager.broker.hosts import is_listed
-from factorywager.broker.project_credentials import ProjectCredentials
+from factorywager.addons.broker import addresses
+from factorywager.addons.broker.addresses import is_public
+from factorywager.addons.broker.hosts import is_listed
+from factorywager.addons.broker.project_credentials import ProjectCredentials
 from harness.parts import require
 
 from .running import API, MARK, Answer, Running, ask, credential
@@ -101,7 +101,7 @@ def test_the_address_of_a_network_device_is_not_public() -> None:
     unshare, ip = require("unshare", "ip")
     devices = ["link add name one type veth peer name two", "addr add 203.0.113.1/24 dev one"]
     devices += ["addr add 203.0.113.2/24 dev one", "addr add 2001:db8::1/64 dev one"]
-    code = """import asyncio; from factorywager.broker.addresses import resolve_public
+    code = """import asyncio; from factorywager.addons.broker.addresses import resolve_public
 for each in "203.0.113.1", "203.0.113.2", "2001:db8::1", "203.0.113.3":
     print(asyncio.run(resolve_public(each, 80, has_proxy=False)))"""
     script = "".join(f"{ip} {each} && " for each in devices) + 'exec "$@"'

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 import pytest
 
-from factorywager.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.certificates import CertificateAuthority
 from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, ending
 
 from .conftest import OTHER

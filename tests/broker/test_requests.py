@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from factorywager.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.certificates import CertificateAuthority
 
 from .conftest import OTHER
 from .running import API, MARK, VALUE, Running, ask, basic, credential

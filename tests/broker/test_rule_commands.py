@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker import uses
-from factorywager.broker.uses import RuleUsageLog
+from factorywager.addons.broker import usage_log
+from factorywager.addons.broker.usage_log import RuleUsageLog
 from factorywager.project.manifest.requests import parse_request_rule
 from harness.command_line import CommandLine
 from harness.terminal import Terminal, at_terminal
@@ -233,7 +233,7 @@ def _state(tmp_path: Path) -> dict[str, str]:
 
 _NOTE = """
 import sys
-from factorywager.broker import uses
+from factorywager.addons.broker import uses
 uses._LONGEST = 2000
 noted = uses.Uses("/p", {"HOME": sys.argv[1], "XDG_STATE_HOME": sys.argv[1] + "/state"})
 for number in range(60):
@@ -258,7 +258,7 @@ def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
 @pytest.mark.external
 def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Although the file is summed up every few lines."""
-    monkeypatch.setattr(uses, "_MAX_LOG_BYTES", 2000)
+    monkeypatch.setattr(usage_log, "_MAX_LOG_BYTES", 2000)
     noted = RuleUsageLog("/p", _state(tmp_path))
     other = subprocess.Popen([sys.executable, "-c", _NOTE, str(tmp_path)])
     threads = [
@@ -274,7 +274,7 @@ def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 
 
 def test_the_uses_are_bounded_private_and_without_a_value(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(uses, "_MAX_LOG_BYTES", 2000)
+    monkeypatch.setattr(usage_log, "_MAX_LOG_BYTES", 2000)
     noted = RuleUsageLog("/p", _state(tmp_path))
     noted.record("refused", "BOT", "POST a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3 + "/send")
     assert [use.request for use in noted.read_all()] == ["POST a.test"]

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.containment.agent_files import hide_agent_servers, identify_agent, share_agent_files
-from factorywager.broker.containment.mounts import Mounts
-from factorywager.broker.containment.programs import ProgramSearch, resolve_path
-from factorywager.broker.containment.redaction import redact_settings
-from factorywager.broker.containment.tool_settings import copy_settings
-from factorywager.broker.containment.view import ToolView
+from factorywager.addons.sandbox.agent_files import hide_agent_servers, identify_agent, share_agent_files
+from factorywager.addons.sandbox.mounts import Mounts
+from factorywager.addons.sandbox.programs import ProgramSearch, resolve_path
+from factorywager.addons.sandbox.redaction import redact_settings
+from factorywager.addons.sandbox.tool_settings import copy_settings
+from factorywager.addons.sandbox.view import ToolView
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")
 

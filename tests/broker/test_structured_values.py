@@ -10,12 +10,12 @@ from urllib.parse import quote, urlsplit
 
 import pytest
 
-from factorywager.broker.credential import BrokerCredential
-from factorywager.broker.exchange import AdmittedRequest, ClientRequest, admit_request
-from factorywager.broker.placeholder import make_placeholder
-from factorywager.broker.refusal import Rejection
-from factorywager.broker.restorer import ResponseMasker, build_replacements
-from factorywager.broker.suggestions import suggest_rule
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.exchange import AdmittedRequest, ClientRequest, admit_request
+from factorywager.addons.broker.placeholder import make_placeholder
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.response_masker import ResponseMasker, build_replacements
+from factorywager.addons.broker.suggestions import suggest_rule
 from factorywager.model.fields import InvalidValueError
 from factorywager.project.manifest.requests import parse_request_rule
 

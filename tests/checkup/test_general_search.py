@@ -15,10 +15,10 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from factorywager.addons.diagnostics.checkup import reading
+from factorywager.addons.diagnostics.checkup.findings import Exposure
+from factorywager.addons.diagnostics.checkup.search import search_files
 from factorywager.flow.progress import ignore_progress
-from factorywager.health.checkup import reading
-from factorywager.health.checkup.findings import Exposure
-from factorywager.health.checkup.search import search_files
 
 
 def _make_key(encryption: serialization.KeySerializationEncryption) -> str:

@@ -11,11 +11,11 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.diagnostics.checkup import search
+from factorywager.addons.diagnostics.checkup.advice import list_fixes
+from factorywager.addons.diagnostics.checkup.findings import Exposure
+from factorywager.addons.diagnostics.checkup.search import search_files
 from factorywager.flow.progress import Progress, ignore_progress
-from factorywager.health.checkup import search
-from factorywager.health.checkup.advice import list_fixes
-from factorywager.health.checkup.findings import Exposure
-from factorywager.health.checkup.search import search_files
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
 MCP = json.dumps({"mcpServers": {"a": {"command": "a", "env": {"API_TOKEN": VALUE}}}})

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.diagnostics.checkup import search
+from factorywager.addons.diagnostics.checkup.reading import examine_environment
+from factorywager.addons.diagnostics.checkup.search import CheckupSearchResult, search_files
 from factorywager.flow.progress import ignore_progress
-from factorywager.health.checkup import search
-from factorywager.health.checkup.reading import examine_environment
-from factorywager.health.checkup.search import CheckupSearchResult, search_files
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
 TOKEN = "ghp" + "_" + VALUE + "u8Ke"

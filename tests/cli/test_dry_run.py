@@ -17,7 +17,7 @@ from factorywager.cli.registry import GROUPS, NAMES, load_command
 from factorywager.errors import AccessDeniedError
 from factorywager.model.operation import Verb
 from factorywager.model.settings import DEFAULT_SERVICE
-from factorywager.operations.rehearsal import _DRY_RUN_VERBS
+from factorywager.operations.dry_run import _DRY_RUN_VERBS
 from harness import lender, team
 from harness.backups import PUBLIC, back_up
 from harness.command_line import CommandLine, Done

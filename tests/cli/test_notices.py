@@ -19,8 +19,8 @@ from harness.command_line import CommandLine
 from harness.sources import trees
 
 NOT_THE_LIBRARY = (
-    "broker/installs/",
-    "health/checkup/",
+    "addons/sandbox/installs/",
+    "addons/diagnostics/checkup/",
     "forwarding/",
     *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
     *("team_admin/current", "vault_admin/current"),
@@ -29,31 +29,31 @@ NOT_THE_LIBRARY = (
 # made for a command line: `as_arguments`, and what git's and shells' hooks run; reports name the options they had
 FOR_COMMAND_LINES = (
     "model/ref.py",
-    "scan/hook.py",
-    "scan/finding.py",
-    "scan/files.py",
-    "scan/exclusions.py",
+    "addons/scan/hook.py",
+    "addons/scan/finding.py",
+    "addons/scan/files.py",
+    "addons/scan/exclusions.py",
     "migration/starting/edits.py",
 )
 # rules that only commands share
 FOR_COMMAND_LINES += ("migration/reference_warnings.py", "migration/write_back.py")
-FOR_COMMAND_LINES += ("project/leftovers.py", "project/naming.py")
+FOR_COMMAND_LINES += ("cli/secrets/remaining_values.py", "cli/secrets/naming.py")
 FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py")
-FOR_COMMAND_LINES += ("entries/error_wording.py", "scan/document.py", "scan/sealing.py")
+FOR_COMMAND_LINES += ("cli/secrets/error_wording.py", "addons/scan/document.py", "addons/scan/sealing.py")
 # what only `run` and `env-file` reach
-FOR_COMMAND_LINES += ("broker/refusal.py", "running/preparation.py", "running/resources.py")
-FOR_COMMAND_LINES += ("transports/supervision/descriptor_holder.py", "transports/supervision/files.py")
+FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.py", "running/resources.py")
+FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervision/files.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team_copies.py")
-FOR_COMMAND_LINES += ("scan/installed_files.py", "scan/proof.py", "sync/merging.py")
+FOR_COMMAND_LINES += ("addons/scan/installed_files.py", "addons/scan/proof.py", "addons/sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
     "running/exports/powershell_hook.py",
     "stores/aws/identity.py",
-    "leases/google.py",
+    "addons/leases/google.py",
     "contrib/keyring_command.py",
-    "broker/containment/__init__.py",
-    "transports/private_network.py",
+    "addons/sandbox/__init__.py",
+    "addons/sandbox/private_network.py",
 )
 
 

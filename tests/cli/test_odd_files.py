@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.installs.npm_settings import load_npm_settings
-from factorywager.broker.installs.registries import Registries, StoredLogins
+from factorywager.addons.sandbox.installs.npm_settings import load_npm_settings
+from factorywager.addons.sandbox.installs.registries import Registries, StoredLogins
 from factorywager.formats import npmrc
 from harness.command_line import CommandLine
 from harness.parts import require

@@ -14,7 +14,7 @@ from factorywager.cli import main
 from factorywager.cli.options import CommonOptions, OptionField
 from factorywager.cli.registry import NAMES, load_command
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNSEARCHED
-from factorywager.transports.launch import NOT_EXECUTABLE, NOT_FOUND
+from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
 from harness.lender import leave

@@ -11,7 +11,7 @@ import pytest
 
 from factorywager import Secret
 from factorywager.cli import main as module
-from factorywager.entries.commands import list as list_command
+from factorywager.cli.secrets.commands import list as list_command
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
@@ -89,7 +89,7 @@ def test_nothing_slow_is_imported_on_the_way_to_a_secret(command: CommandLine) -
     }  # fmt: skip
     assert slow & set(modules) == set()
     commands = {name for name in modules if name.startswith("factorywager.") and ".commands." in name}
-    assert commands == {"factorywager.entries.commands.get"}
+    assert commands == {"factorywager.cli.secrets.commands.get"}
 
 
 def test_a_bug_is_told_without_the_values_in_it(

@@ -13,7 +13,7 @@ from jeepney.low_level import HeaderFields, Message, Parser
 from factorywager import AsyncSecrets, Secrets
 from factorywager.errors import DeadlineError
 from factorywager.stores.secret_service.store import SecretServiceStore
-from factorywager.transports.bus.wire.conversation import MAX_PENDING_CALLS, Router
+from factorywager.system.bus.wire.conversation import MAX_PENDING_CALLS, Router
 from harness.caller import Caller, in_threads
 from harness.gnome_keyring import GnomeKeyring
 from harness.process import eventually

@@ -13,7 +13,7 @@ import pytest
 
 from factorywager import AsyncSecrets
 from factorywager.errors import InteractionNotAllowedError, StoreError, UnavailableError
-from factorywager.transports.bus.wire.conversation import Router
+from factorywager.system.bus.wire.conversation import Router
 from harness.bus import Bus
 from harness.caller import Caller
 from harness.child import run_python
@@ -232,7 +232,7 @@ def test_a_forked_child_reads_anew_and_the_parent_goes_on(raw: RawService, bus: 
         f"""
         import os
         from factorywager import Secrets
-        from factorywager.transports.bus.wire.conversation import Router
+        from factorywager.system.bus.wire.conversation import Router
         secrets = Secrets("secret-service", interactive=False, cache=60)
         print(secrets.get("{SERVICE}", "token"), flush=True)
         cache, sent, send = secrets.operations.cache, [], Router.send

@@ -356,7 +356,7 @@ def test_one_that_gives_up_does_not_take_the_others_along(filled: GnomeKeyring) 
 
 
 def test_the_error_of_another_users_bus_says_what_to_do() -> None:
-    from factorywager.transports.bus.connection import make_unreachable_error
+    from factorywager.system.bus.connection import make_unreachable_error
 
     for number, kind in ((13, AccessDeniedError), (1, AccessDeniedError), (24, PlatformError), (11, PlatformError)):
         error = make_unreachable_error(OSError(number, os.strerror(number)))

@@ -17,7 +17,7 @@ import pytest
 from factorywager.blocking import Secrets
 from factorywager.errors import UnavailableError
 from factorywager.stores.registry import list_other_local_stores
-from factorywager.transports.bus import address
+from factorywager.system.bus import address
 from harness.command_line import CommandLine
 from harness.gnome_keyring import GnomeKeyring
 from harness.terminal import Terminal

@@ -15,7 +15,7 @@ import pytest
 from factorywager import AsyncSecrets, Secrets
 from factorywager.errors import StoreError
 from factorywager.stores.store import Store
-from factorywager.transports.bus.wire import conversation
+from factorywager.system.bus.wire import conversation
 from harness.process import eventually
 from harness.stores import open_store
 

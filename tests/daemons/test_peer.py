@@ -14,7 +14,7 @@ import pytest
 
 from factorywager.errors import AccessDeniedError, StoreError, UnavailableError
 from factorywager.flow import Deadline
-from factorywager.transports.bus.blocking import BlockingBus
+from factorywager.system.bus.blocking import BlockingBus
 from harness.bus import Bus
 from harness.forks import fork, status_of
 from harness.gnome_keyring import GnomeKeyring

@@ -13,10 +13,10 @@ from jeepney.wrappers import DBusAddress, new_method_call
 
 from factorywager.flow import Deadline
 from factorywager.stores.secret_service import messages as api
-from factorywager.transports.bus.asynchronous import AsyncBus
-from factorywager.transports.bus.blocking import BlockingBus
-from factorywager.transports.bus.wire import conversation as dbus
-from factorywager.transports.bus.wire.message import MethodCall
+from factorywager.system.bus.asynchronous import AsyncBus
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import MethodCall
 from harness.bus import Bus, call
 from harness.process import PATIENCE
 

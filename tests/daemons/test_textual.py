@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from factorywager.stores.secret_service import textual
+from factorywager.stores.secret_service import passwordless
 from harness.caller import Caller
 from harness.gnome_keyring import GnomeKeyring
 
@@ -41,6 +41,6 @@ def test_a_daemon_that_writes_escapes_keeps_all(
     """As some distributions' does, whose file is shown here in the place of this one's."""
     keyring.start_without_password()
     (tmp_path / "file").write_text("[keyring]\n\n[1]\nsecret=\\\\\n")
-    monkeypatch.setattr(textual, "_locate_keyring_file", lambda _: str(tmp_path / "file"))
+    monkeypatch.setattr(passwordless, "_locate_keyring_file", lambda _: str(tmp_path / "file"))
     secrets.set(SERVICE, "key", _KEY)
     assert secrets.get(SERVICE, "key") == _KEY

@@ -15,11 +15,11 @@ import pytest
 
 import factorywager
 from factorywager import AsyncSecrets
+from factorywager.addons.demo.commands import demo, example_project
+from factorywager.addons.demo.commands.example_project import ENTRIES, ExampleProject
 from factorywager.cli import main as module
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import NAMES, load_command
-from factorywager.demo.commands import demo, sandbox
-from factorywager.demo.commands.sandbox import ENTRIES, ExampleProject
 from factorywager.errors import PlatformError
 from factorywager.model.ref import DEMO, VAULT
 from harness.bus import Bus
@@ -36,7 +36,7 @@ def place(command: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     place.mkdir()
     tempfile.gettempdir()  # remembered: other parts of this process keep theirs
     monkeypatch.setenv("TMPDIR", str(place))
-    monkeypatch.setattr(sandbox, "gettempdir", lambda: str(place))
+    monkeypatch.setattr(example_project, "gettempdir", lambda: str(place))
     home = Path(os.environ["HOME"])
     before = sorted(home.rglob("*"))
     yield place

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.entries.clipboard.keeper import KINDS, ValueFingerprint
-from factorywager.entries.clipboard.programs import ProgramClipboard
-from factorywager.entries.clipboard.wayland import supports_data_control
-from factorywager.entries.commands.copying import choose_clipboard
+from factorywager.cli.secrets.clipboard.keeper import KINDS, ValueFingerprint
+from factorywager.cli.secrets.clipboard.programs import ProgramClipboard
+from factorywager.cli.secrets.clipboard.wayland import supports_data_control
+from factorywager.cli.secrets.commands.copying import choose_clipboard
 from factorywager.model import Secret
 from harness.command_line import CommandLine
 from harness.display import Sway, XDisplay

@@ -189,9 +189,9 @@ def test_what_stores_nothing(editor: str, status: int, said: str, token: Command
 
 
 def test_without_memory_there_is_no_file(token: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
-    from factorywager.entries.editor import Editor
+    from factorywager.cli.secrets.editor import Editor
     from factorywager.errors import PlatformError
-    from factorywager.transports.supervision import files
+    from factorywager.system.supervision import files
 
     monkeypatch.setattr(files, "_mounts", dict)  # as on macOS, which has no /proc
     with pytest.raises(PlatformError, match="must not be written to disk"):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.entries.first_line import is_pass_entry
+from factorywager.cli.secrets.first_line import is_pass_entry
 from factorywager.model import Secret
 from harness.command_line import CommandLine
 

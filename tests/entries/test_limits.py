@@ -47,7 +47,7 @@ def test_the_library_has_the_same_limit() -> None:
 
 @pytest.mark.long
 def test_an_entry_from_before_the_limit_stays_usable(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.chain.MAX_NAME_LENGTH", 1 << 20)  # in this process only, as in the releases
+    monkeypatch.setattr("factorywager.middleware.MAX_NAME_LENGTH", 1 << 20)  # in this process only, as in the releases
     with Secrets("vault") as secrets:
         secrets.set("com.factorywager.cli", LONG, "first")
     assert command("set", LONG, stdin=b"second").status == 0

@@ -12,13 +12,13 @@ from itertools import count
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.entries import moving
-from factorywager.entries.commands import relocation
+from factorywager.cli.secrets import moving
+from factorywager.cli.secrets.commands import relocation
 from factorywager.flow.blocking import run
-from factorywager.ledger import leaks
 from factorywager.model import Ref, Secret
 from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.operations import Operations
+from factorywager.records import leaks
 from factorywager.stores.abilities import Former
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine

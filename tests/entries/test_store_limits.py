@@ -9,15 +9,15 @@ from pathlib import Path
 import pytest
 
 from backup.workshop import Computer
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import ArgumentValueError, TooLongError
 from factorywager.flow.blocking import run
 from factorywager.migration import adopt
 from factorywager.model import Foreign, Ref, Secret
 from factorywager.operations import Operations
+from factorywager.operations.dry_run import DryRunOperations
 from factorywager.operations.limits import PlannedEntry, require_fit
-from factorywager.operations.rehearsal import DryRunOperations
-from factorywager.rotation.driver import Facts
-from factorywager.rotation.rotations import RotationTask
 from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.azure.store import AzureStore

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.running.exports.hooks import HOOKS
-from factorywager.running.exports.kept_names import ZSH_RESERVED, select_reserved
 from factorywager.running.exports.registry import EXPORTS
+from factorywager.running.exports.reserved_names import ZSH_RESERVED, select_reserved
 from harness.command_line import CommandLine
 
 from .test_exports import in_shell

@@ -19,14 +19,14 @@ from jeepney.low_level import HeaderFields, Message, Parser
 from factorywager import MemoryStore, Secret, Secrets
 from factorywager.errors import FactoryWagerError, StoreError
 from factorywager.flow import Deadline
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.connection import NO_ANSWER, Bus, make_disconnected_error
+from factorywager.system.bus.wire.conversation import Subscription
+from factorywager.system.bus.wire.message import MethodCall
+from factorywager.system.bus.wire.received import IncomingMessage
 from factorywager.testing import FakeSecretService
 from factorywager.testing.secret_service import PERSONALITIES
 from factorywager.testing.secret_service.tamper import DAMAGE, damage
-from factorywager.transports.bus.blocking import BlockingBus
-from factorywager.transports.bus.connection import NO_ANSWER, Bus, make_disconnected_error
-from factorywager.transports.bus.wire.conversation import Subscription
-from factorywager.transports.bus.wire.message import MethodCall
-from factorywager.transports.bus.wire.received import IncomingMessage
 from harness.repeats import often
 
 from .operations import NAME, NEW, OPERATIONS, SERVICE, fill

@@ -25,10 +25,10 @@ from factorywager.errors import (
     TooLongError,
 )
 from factorywager.flow import Deadline
-from factorywager.transports.files import exchange
-from factorywager.transports.files.descriptor import PLAIN, FileErrors, describe_skip_reason
-from factorywager.transports.files.exchange import FileDraft
-from factorywager.transports.files.private import (
+from factorywager.system.files import exchange
+from factorywager.system.files.descriptor import PLAIN, FileErrors, describe_skip_reason
+from factorywager.system.files.exchange import FileDraft
+from factorywager.system.files.private import (
     check_private,
     create_atomically,
     create_private,
@@ -36,8 +36,8 @@ from factorywager.transports.files.private import (
     read_private,
     remove,
 )
-from factorywager.transports.files.reading import FileKind, open_no_follow, read_regular_file, read_user_file
-from factorywager.transports.files.writing import write_atomically
+from factorywager.system.files.reading import FileKind, open_no_follow, read_regular_file, read_user_file
+from factorywager.system.files.writing import write_atomically
 from harness.forks import fork, status_of
 
 KIND = FileKind("a file of the test", 1000, FileErrors("vault", {NotFoundError: "a hint"}), "name a file")

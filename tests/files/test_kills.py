@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-import factorywager.transports.files as room
-from factorywager.transports.files.exchange import FileDraft
-from factorywager.transports.files.private import create_atomically
-from factorywager.transports.files.reading import FileKind
-from factorywager.transports.files.writing import write_atomically
+import factorywager.system.files as room
+from factorywager.system.files.exchange import FileDraft
+from factorywager.system.files.private import create_atomically
+from factorywager.system.files.reading import FileKind
+from factorywager.system.files.writing import write_atomically
 from harness.forks import die_at_line, fork, status_of
 
 KIND = FileKind("a file of the test", 1000)

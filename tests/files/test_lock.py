@@ -11,7 +11,7 @@ import pytest
 from factorywager.errors import AccessDeniedError, DeadlineError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.transports.files import lock
+from factorywager.system.files import lock
 from harness.forks import fork, status_of
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.transports.files.descriptor import find_value_span
+from factorywager.system.files.descriptor import find_value_span
 from harness.command_line import CommandLine
 
 MARK = b"\xef\xbb\xbf"

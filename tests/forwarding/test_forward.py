@@ -22,7 +22,7 @@ from factorywager.cli.output import Output
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, UnavailableError
 from factorywager.model.ref import HELPERS
 from factorywager.stores.forwarded.protocol import MAX_REQUEST
-from factorywager.transports.sockets import dial_unix
+from factorywager.system.sockets import dial_unix
 from forwarding.conftest import LOGIN, MANIFEST, PASSWORD, TOKEN, Machines
 from harness import team
 from harness.command_line import CommandLine

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncConsent
 from factorywager.blocking import Secrets
 from factorywager.stores.google.store import GoogleStore
-from factorywager.sync.merging import SyncConsent
 from harness.google import SecretManager
 from sync.machines import SERVICE, Machine
 

@@ -216,8 +216,8 @@ def _wheel() -> bytes:
 
 
 def main() -> None:
-    from factorywager.broker import process
-    from factorywager.broker.commands import mcp_project
+    from factorywager.addons.broker import process
+    from factorywager.addons.broker.commands import mcp_project
     from factorywager.cli.main import program
 
     places = json.loads(sys.argv.pop(1))

@@ -10,8 +10,9 @@ import os
 import sys
 from collections.abc import Callable
 
-from factorywager.broker import containment
-from factorywager.transports import keyctl, private_network
+from factorywager.addons import sandbox
+from factorywager.addons.sandbox import private_network
+from factorywager.system import keyctl
 
 from .brokered import main
 
@@ -20,7 +21,7 @@ KEY = b"factorywager-made-up-key"
 
 def _apart(option: str) -> Callable[[], None]:
     def change() -> None:
-        containment._ISOLATION_OPTIONS = tuple(each for each in containment._ISOLATION_OPTIONS if each != option)
+        sandbox._ISOLATION_OPTIONS = tuple(each for each in sandbox._ISOLATION_OPTIONS if each != option)
 
     return change
 
@@ -30,19 +31,19 @@ def _entering(change: str) -> Callable[[], None]:
 
     def replace() -> None:
         begin, _, _ = private_network.CODE.partition("from ")
-        private_network.CODE = f"{begin}from factorywager.transports import private_network as it; {change}; it.enter()"
+        private_network.CODE = f"{begin}from factorywager.system import private_network as it; {change}; it.enter()"
 
     return replace
 
 
 def _view() -> None:
-    containment.list_system_mounts = lambda: ["--bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]
-    add = containment.Mounts.add  # every link is there now, and bubblewrap 0.8 fails to create one that exists
-    containment.Mounts.add = lambda self, path, mount: mount[0] == "--symlink" or add(self, path, mount)
+    sandbox.list_system_mounts = lambda: ["--bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]
+    add = sandbox.Mounts.add  # every link is there now, and bubblewrap 0.8 fails to create one that exists
+    sandbox.Mounts.add = lambda self, path, mount: mount[0] == "--symlink" or add(self, path, mount)
 
 
 def _covers() -> None:
-    containment.Mounts.cover = containment.Mounts.pin_link = lambda *_: None
+    sandbox.Mounts.cover = sandbox.Mounts.pin_link = lambda *_: None
 
 
 def _environment() -> None:
@@ -55,7 +56,7 @@ def _environment() -> None:
 
 def _keyring() -> None:
     keyctl.join_new_session_keyring = lambda **_: None
-    _entering("from factorywager.transports import launch; it.alone = launch.alone = lambda **_: None")()
+    _entering("from factorywager.system import launch; it.alone = launch.alone = lambda **_: None")()
 
 
 WITHOUT: dict[str, Callable[[], None]] = {

@@ -16,11 +16,11 @@ from typing import Any, Final
 
 import pytest
 
+from factorywager.addons.databases.mariadb_session import MariaDbSession
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError
 from factorywager.flow import Deadline
-from factorywager.rotation.wire.mariadb_session import MariaDbSession
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports

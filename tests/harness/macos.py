@@ -107,7 +107,7 @@ def become_a_mac(programs: Path) -> None:
         programs: a folder for the doubles of programs; `diskutil.old` there makes it that of an earlier macOS.
     """
     imitate_darwin()
-    from factorywager.transports.supervision import ram_disk
+    from factorywager.system.supervision import ram_disk
 
     write_disk_programs(programs)
     ram_disk._DISKUTIL = str(programs / "diskutil")

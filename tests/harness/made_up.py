@@ -6,10 +6,10 @@ from collections import Counter
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from factorywager.addons.diagnostics.overview.details import EntryDetails
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.overview.usage import EntryUsage
 from factorywager.model import Info, Ref, Version
-from factorywager.overview.details import EntryDetails
-from factorywager.overview.overview import Overview
-from factorywager.overview.usage import EntryUsage
 
 NOW = datetime(2026, 11, 30, 9, 30, tzinfo=UTC)
 SHOP, SHARED, CLOUD = "com.example.shop", "com.factorywager.cli", "com.example.cloud"

@@ -12,10 +12,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+from factorywager.addons.databases.postgresql.session import PostgreSQLSession
 from factorywager.detection.login import Login
 from factorywager.flow import Deadline
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.postgresql.session import PostgreSQLSession
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports

@@ -32,7 +32,7 @@ from typing import IO
 import factorywager
 from factorywager.stores.vault import keys
 from factorywager.stores.vault.wire import Argon2Cost, Mode, VaultHeader
-from factorywager.transports.libc import call
+from factorywager.system.libc import call
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
@@ -142,24 +142,24 @@ def _kill(pid: int) -> None:
 _IMPORTED = (
     "factorywager.blocking",
     "factorywager.migration.commands.migrate",
-    "factorywager.scan.commands.scan",
-    "factorywager.vault_admin.commands.status",
+    "factorywager.addons.scan.commands.scan",
+    "factorywager.cli.vault.commands.status",
     "factorywager.cli.schemas",
-    "factorywager.entries.commands.get",
-    "factorywager.entries.commands.list",
-    "factorywager.entries.commands.set",
+    "factorywager.cli.secrets.commands.get",
+    "factorywager.cli.secrets.commands.list",
+    "factorywager.cli.secrets.commands.set",
     "factorywager.cli.session",
     "factorywager.cli.main",
-    "factorywager.chain.best_practices",
-    "factorywager.chain.verbs.entries",
-    "factorywager.chain.verbs.reading",
+    "factorywager.middleware.best_practices",
+    "factorywager.middleware.verbs.entries",
+    "factorywager.middleware.verbs.reading",
     "factorywager.project.manifest.check",
     "factorywager.project.manifest.composing",
     "factorywager.project.manifest.effective",
     "factorywager.project.project",
     "factorywager.stores.vault.admin",
-    "factorywager.transports.files.store_changes",
-    "factorywager.transports.libc",
+    "factorywager.system.files.store_changes",
+    "factorywager.system.libc",
     "factorywager.stores.vault.store",
     "apsw",
     "cryptography.hazmat.primitives.ciphers.aead",

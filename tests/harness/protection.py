@@ -9,13 +9,13 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from factorywager.chain.links import Unlocker
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import Passphrase, PrivateKey
+from factorywager.middleware.protection.keys import PASSPHRASE as PASSPHRASE_WAY
+from factorywager.middleware.protection.keys import KeyRecord, UnlockOption, read_records
+from factorywager.middleware.stack import Unlocker
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.protection.keys import PASSPHRASE as PASSPHRASE_WAY
-from factorywager.protection.keys import KeyRecord, UnlockOption, read_records
 from factorywager.stores.store import Store
 
 PASSPHRASE = "made-up passphrase for tests"

@@ -1,4 +1,6 @@
-"""The client of `factorywager.ready`, with the plain program beside it, as an installation from source has them."""
+"""The client of `factorywager.cli.daemon`, with the plain program beside it, as an installation from source
+has them.
+"""
 
 from __future__ import annotations
 
@@ -9,11 +11,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-import factorywager.ready
+import factorywager.cli.daemon
 
 from .parts import require
 
-SOURCE = Path(factorywager.ready.__file__).with_name("client.c")
+SOURCE = Path(factorywager.cli.daemon.__file__).with_name("client.c")
 NAMES = ("fw", "git-credential-factorywager", "docker-credential-factorywager")
 
 _PLAIN = """#!{python}
@@ -21,7 +23,7 @@ import os, sys
 if not sys.argv[1].startswith(("serve", "--write-error=")) and "PLAIN_CALLS" in os.environ:
     with open(os.environ["PLAIN_CALLS"], "a", errors="surrogateescape") as calls:
         print(*sys.argv[3 if sys.argv[1].startswith("--waited=") else 2 :], file=calls)
-from factorywager.ready.plain import main
+from factorywager.cli.daemon.plain import main
 main()
 """
 

@@ -10,13 +10,13 @@ from typing import Any
 
 from textual.pilot import Pilot
 
+from factorywager.addons.diagnostics.overview.details import EntryDetails
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.ui.app import OverviewApp
+from factorywager.addons.ui.commands.ui import Options
 from factorywager.cli.results import Result
 from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref, Secret
-from factorywager.overview.details import EntryDetails
-from factorywager.overview.overview import Overview
-from factorywager.ui.app import OverviewApp
-from factorywager.ui.commands.ui import Options
 
 from .made_up import DETAILS, overview
 from .process import PATIENCE

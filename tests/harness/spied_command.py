@@ -12,8 +12,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from factorywager.chain.links import MiddlewareStack
 from factorywager.cli.main import main
+from factorywager.middleware.stack import MiddlewareStack
 from factorywager.model.operation import Operation
 from factorywager.stores.vault.admin import VaultAdmin
 from factorywager.stores.vault.store import VaultStore

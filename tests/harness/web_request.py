@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline, Flow
-from factorywager.transports.http import HttpClient, HttpRequest, HttpResponse
+from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
 from harness.web_server import Script
 
 SECRET = "s3cr3t-do-not-show"

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.setup.agents import AgentIntegration
 from factorywager.errors import ConflictError
-from factorywager.tools.integrations.agents import AgentIntegration
 
 from .conftest import Helpers
 from .integrating import done_by, installed, integrate, texts_of

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.agent_variables import FORWARDED_VARIABLES
+from factorywager.addons.integrations.setup.agents import AgentIntegration
+from factorywager.addons.integrations.setup.difference import format_diff
 from factorywager.errors import ConflictError, CorruptError
 from factorywager.formats.json_editing import load_json
 from factorywager.model.settings import SETTINGS
-from factorywager.tools.agent_variables import FORWARDED_VARIABLES
-from factorywager.tools.integrations.agents import AgentIntegration
-from factorywager.tools.integrations.difference import format_diff
 
 from .conftest import Helpers
 from .integrating import done_by, installed, integrate

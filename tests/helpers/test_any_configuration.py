@@ -13,20 +13,20 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from factorywager import ledger
+from factorywager import records
+from factorywager.addons.integrations import registry, setup
+from factorywager.addons.integrations.setup.change import LoginCall, ToolLogin
+from factorywager.addons.integrations.setup.files import find_setting, require_in_path, tool_paths
+from factorywager.addons.integrations.setup.integrations import Integrations
+from factorywager.addons.integrations.setup.logins import StoredLogins
+from factorywager.addons.integrations.setup.verification import LoginVerifier, Verification
 from factorywager.errors import NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
-from factorywager.tools import integrations, registry
-from factorywager.tools.integrations.asking import LoginVerifier, Verification
-from factorywager.tools.integrations.change import LoginCall, ToolLogin
-from factorywager.tools.integrations.files import find_setting, require_in_path, tool_paths
-from factorywager.tools.integrations.integrations import Integrations
-from factorywager.tools.integrations.logins import StoredLogins
-from factorywager.transports import files
+from factorywager.system import files
 from harness.forks import die_at_line, fork, status_of
 from harness.repeats import often
 
@@ -150,7 +150,7 @@ def test_the_files_of_any_configuration_come_back(place: Place) -> None:
 
     def killed(verb: str, tool: str, line: int) -> None:
         other = _integrations(place)
-        die_at_line(line, integrations, ledger, files)
+        die_at_line(line, setup, records, files)
         run(other.undo(tool) if verb == "undo" else other.integrate(tool, ()))
 
     for _ in range(often(1000)):

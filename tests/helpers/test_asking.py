@@ -13,16 +13,16 @@ from unittest.mock import patch
 
 import pytest
 
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.helpers.failures import VERIFICATION_REASON, read_recent_failures
+from factorywager.addons.integrations.setup.integrations import IntegrationOutcome, Integrations
+from factorywager.addons.integrations.setup.verification import LoginVerifier
 from factorywager.errors import LockedError, PlatformError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.model.settings import REASON
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
-from factorywager.tools import registry
-from factorywager.tools.helpers.failures import VERIFICATION_REASON, read_recent_failures
-from factorywager.tools.integrations.asking import LoginVerifier
-from factorywager.tools.integrations.integrations import IntegrationOutcome, Integrations
 from harness.parts import require
 
 from .conftest import Helpers
@@ -205,7 +205,7 @@ def test_a_trial_is_no_failure_and_the_audit_log_has_its_reason(place: Place, mo
     assert {each["reason"] for each in asked} == {VERIFICATION_REASON}
     monkeypatch.setenv(REASON.variable, VERIFICATION_REASON)
     monkeypatch.setenv("XDG_STATE_HOME", str(place.home))
-    from factorywager.tools.helpers.failures import record_failure
+    from factorywager.addons.integrations.helpers.failures import record_failure
 
     record_failure("docker", "ghcr.io", LockedError("made up"))
     assert read_recent_failures(5) == []

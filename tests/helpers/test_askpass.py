@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.helpers.request import CredentialRequest, entry_name
 from factorywager.errors import AmbiguousError, ArgumentValueError
-from factorywager.tools import registry
-from factorywager.tools.helpers.question import CredentialRequest, entry_name
 from harness.parts import require
 
 from .conftest import Helpers

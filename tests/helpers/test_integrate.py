@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.setup import npm
+from factorywager.addons.integrations.setup.difference import format_diff
 from factorywager.errors import AccessDeniedError
-from factorywager.tools.integrations import npm
-from factorywager.tools.integrations.difference import format_diff
 
 from .conftest import Helpers
 from .integrating import done_by, integrate, prepared, texts_of

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from jeepney.low_level import HeaderFields, Parser
 
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.helpers import lookup
 from factorywager.errors import AmbiguousError, CorruptError
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
@@ -18,9 +20,7 @@ from factorywager.operations import Operations
 from factorywager.stores.secret_service import messages
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options
-from factorywager.tools import registry
-from factorywager.tools.helpers import lookup
-from factorywager.transports.bus.wire.conversation import Router
+from factorywager.system.bus.wire.conversation import Router
 from harness.gnome_keyring import GnomeKeyring
 from harness.raw_service import RawService, bun_attributes
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.tools.integrations import kubectl as kubectl_files
+from factorywager.addons.integrations.setup import kubectl as kubectl_files
 from harness.guarded_server import GuardedServer
 from harness.web_server import Authority
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.tools import registry
+from factorywager.addons.integrations import registry
 
 from .conftest import Helpers
 from .home import Home

@@ -14,11 +14,11 @@ import pytest
 import yaml
 
 from contrib.index import PACKAGE, Index
+from factorywager.addons.integrations.helpers.aws import parse_keys
+from factorywager.addons.integrations.setup import aws, cargo, docker, kubectl, npm
 from factorywager.errors import ConflictError, CorruptError
+from factorywager.model.embedded_references import find_references
 from factorywager.model.reference import parse
-from factorywager.model.references import find_references
-from factorywager.tools.helpers.aws import parse_keys
-from factorywager.tools.integrations import aws, cargo, docker, kubectl, npm
 from harness.parts import require
 
 from .conftest import Helpers

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 import pytest
 
+from factorywager.addons.integrations import registry
 from factorywager.errors import NotFoundError
-from factorywager.tools import registry
 
 WINDOWS = {"APPDATA": "C:/roaming", "LOCALAPPDATA": "C:/local"}
 

@@ -9,19 +9,19 @@ from pathlib import Path
 import pytest
 
 from factorywager import __version__
-from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, FactoryWagerError, LockedError
-from factorywager.health.doctor import list_setting_origins
-from factorywager.model import Secret
-from factorywager.model.settings import Settings
-from factorywager.tools import registry
-from factorywager.tools.helpers.failures import read_recent_failures, record_failure
-from factorywager.tools.helpers.question import (
+from factorywager.addons.diagnostics.doctor import list_setting_origins
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.helpers.failures import read_recent_failures, record_failure
+from factorywager.addons.integrations.helpers.request import (
     CredentialRequest,
     FoundCredential,
     ToolReply,
     entry_name,
     parse_entry_name,
 )
+from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, FactoryWagerError, LockedError
+from factorywager.model import Secret
+from factorywager.model.settings import Settings
 
 
 def asked(

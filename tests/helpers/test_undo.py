@@ -13,15 +13,15 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.setup import agents
+from factorywager.addons.integrations.setup.runs import INTEGRATIONS, read_run
+from factorywager.addons.integrations.setup.states import find_integration_problems
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import JournalReader
 from factorywager.operations import Operations
+from factorywager.records.reader import JournalReader
 from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
-from factorywager.tools import registry
-from factorywager.tools.integrations import agents
-from factorywager.tools.integrations.runs import INTEGRATIONS, read_run
-from factorywager.tools.integrations.states import find_integration_problems
 
 from .conftest import SERVICE, Helpers
 from .integrating import done_by, integrate, prepared, texts_of
@@ -116,7 +116,7 @@ def test_a_failed_replacement_restores_the_stored_value(place: Place) -> None:
     place.helpers.set("docker:ada@a.example", "made-up-0")
     file = _write(place, "docker")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("factorywager.tools.integrations.asking.LoginVerifier.verify", _interrupt)
+        patch.setattr("factorywager.addons.integrations.setup.verification.LoginVerifier.verify", _interrupt)
         assert integrate(place, "docker").status != 0
     assert (place.helpers.get("docker:ada@a.example"), file.read_text()) == ("made-up-0", _FILES["docker"][1])
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.helpers import askpass
+from factorywager.addons.integrations.setup import bazel, google, pnpm, ssh
 from factorywager.errors import ArgumentValueError
-from factorywager.tools import registry
-from factorywager.tools.helpers import askpass
-from factorywager.tools.integrations import bazel, google, pnpm, ssh
 from harness.parts import require
 
 from .conftest import Helpers

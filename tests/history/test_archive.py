@@ -13,15 +13,15 @@ from pathlib import Path
 import pytest
 
 from factorywager import Secrets
+from factorywager.addons.scan.scan import Scope, scan
 from factorywager.cli.main import main
-from factorywager.entries.purging import purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, NotFoundError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.history.archive import HistoryArchive
+from factorywager.middleware.history.archive import HistoryArchive
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import SCAN, VAULT
 from factorywager.operations import Operations
-from factorywager.scan.scan import Scope, scan
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.secret_service.store import SecretServiceStore
 from harness.command_line import CommandLine
@@ -213,7 +213,7 @@ def test_a_date_is_of_the_value_that_it_was_given_for(
     secrets.restore("one", number=1)  # as in the vault, the entry's date stays
     assert dates() == [later, None]
     monkeypatch.setattr(
-        "factorywager.history.archived._TIMESTAMP_TOLERANCE", -60.0
+        "factorywager.middleware.history.store._TIMESTAMP_TOLERANCE", -60.0
     )  # another program wrote it a minute later
     assert dates() == [None, None]
 

@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
-from factorywager.audit import writing
+from factorywager.addons.diagnostics.attention import AttentionReason, find_attention_items, find_unused, is_use
 from factorywager.cli.main import main
-from factorywager.health.attention import AttentionReason, find_attention_items, find_unused, is_use
+from factorywager.middleware.audit import writing
 from factorywager.model import Info, Ref
 from factorywager.stores.vault import entries
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.history.comparing import compare
-from factorywager.ledger.fingerprints import Fingerprints
+from factorywager.middleware.history.comparing import compare
 from factorywager.model import Secret
+from factorywager.records.fingerprints import Fingerprints
 
 CASES = {
     "a text": ("one", "two", {"value": "changed"}),

@@ -10,15 +10,15 @@ import pytest
 
 from factorywager import Secrets
 from factorywager.cli.main import main
-from factorywager.entries.purging import JOURNAL_KINDS, purge
+from factorywager.cli.secrets.purging import JOURNAL_KINDS, purge
 from factorywager.errors import ConflictError, DeadlineError, NotFoundError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Codec, Stage
-from factorywager.ledger.records import JournalKind, JournalReader
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.model.stored_format import StoredFormat
+from factorywager.records.journal import Codec, Stage
+from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
 

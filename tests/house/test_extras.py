@@ -56,8 +56,8 @@ assert unlock(Path("made.kdbx").read_bytes(), "made.kdbx", "made-up") == []
 """,
     "ui": """
 import asyncio
-from factorywager.ui.app import OverviewApp
-from factorywager.ui.commands.ui import Options
+from factorywager.addons.ui.app import OverviewApp
+from factorywager.addons.ui.commands.ui import Options
 async def start():
     async with OverviewApp(Options()).run_test():
         pass
@@ -102,7 +102,7 @@ os.environ["GOOGLE_APPLICATION_CREDENTIALS"] = "key.json"
 assert "cannot reach Google's login" in refused("gcp"), refused("gcp")
 """,
     "mariadb": """
-from factorywager.rotation.wire.mariadb_plugins import PLUGINS
+from factorywager.addons.databases.mariadb_plugins import PLUGINS
 assert PLUGINS["ed25519"].keeps("ed-old-pw", "AVWkMPuGMTb8DZaxQLCZjkOCxPq+ZndBMWNsEqIEg+8")
 """,
     "team": """
@@ -113,12 +113,12 @@ os.environ["FACTORYWAGER_TEAM_IDENTITY_FILE"] = os.path.abspath("identity")
 assert main(["team", "init", "alice"]) == 0
 """,
     "broker": """
-from factorywager.broker.proxy import Broker
+from factorywager.addons.broker.proxy import Broker
 assert "BEGIN CERTIFICATE" in Broker(None).authority
 """,
     "agents": """
-from factorywager.broker.commands.mcp_server import build_server
-from factorywager.broker.proxy import Broker
+from factorywager.addons.broker.commands.mcp_server import build_server
+from factorywager.addons.broker.proxy import Broker
 lines = []
 build_server(None, None, lines.append, debug=False).serve([b'{"id": 1, "method": "tools/list"}'])
 assert b"ask_for_secret" in lines[0]

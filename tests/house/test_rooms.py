@@ -10,41 +10,42 @@ FILE_CALLS = frozenset({"open", "replace", "rename", "link", "fsync", "fdatasync
 FORK_CALLS = frozenset({"register_at_fork", "fork", "posix_spawn", "posix_spawnp", "system", "popen"})
 
 MAY_OPEN = {
-    "transports/files/descriptor.py",
-    "transports/files/exchange.py",
-    "transports/files/hard_links.py",
-    "transports/files/lock.py",
-    "transports/files/private.py",
-    "transports/files/reading.py",
-    "transports/files/shared.py",
-    "transports/files/windows.py",
-    "transports/files/writing.py",
-    "transports/supervision/sandboxed.py",  # namespaces and the terminal
-    "transports/pinned_links.py",  # descriptors of links, for mount(2)
-    "broker/containment/untrusted.py",  # follows no link in any component
-    "broker/containment/state.py",  # shared locks
-    "broker/containment/git/private_copy.py",  # git's own locking protocol
-    "transports/supervision/named_pipe.py",  # a pipe, which holds nothing
-    "bench/launcher_child.py",  # runs alone, without this package: what it imports counts towards what it measures
+    "system/files/descriptor.py",
+    "system/files/exchange.py",
+    "system/files/hard_links.py",
+    "system/files/lock.py",
+    "system/files/private.py",
+    "system/files/reading.py",
+    "system/files/shared.py",
+    "system/files/windows.py",
+    "system/files/writing.py",
+    "addons/sandbox/supervision.py",  # namespaces and the terminal
+    "addons/sandbox/pinned_links.py",  # descriptors of links, for mount(2)
+    "addons/sandbox/untrusted.py",  # follows no link in any component
+    "addons/sandbox/state.py",  # shared locks
+    "addons/sandbox/git/private_copy.py",  # git's own locking protocol
+    "system/supervision/named_pipe.py",  # a pipe, which holds nothing
+    # runs alone, without this package: what it imports counts towards what it measures
+    "addons/bench/launcher_child.py",
 }
 MAY_START = {
-    "transports/start.py",
-    "transports/child.py",
-    "transports/detached.py",  # what goes on when this process has ended
-    "transports/launch_windows.py",  # where no process can become another one
+    "system/start.py",
+    "system/child.py",
+    "system/detached.py",  # what goes on when this process has ended
+    "system/launch_windows.py",  # where no process can become another one
     "model/windows_home.py",  # every layer asks for the folder, and only cmd.exe can create it outside a package
-    "forwarding/endpoint.py",  # ssh and the user's command keep the terminal, which `start` takes away
-    "forwarding/ssh_line.py",  # so does `ssh -G`, whose `Match exec` commands may prompt
-    "bench/launcher_child.py",
+    "addons/forwarding/endpoint.py",  # ssh and the user's command keep the terminal, which `start` takes away
+    "addons/forwarding/ssh_line.py",  # so does `ssh -G`, whose `Match exec` commands may prompt
+    "addons/bench/launcher_child.py",
     "testing/secret_service/fake.py",  # the kit for tests, which stands outside the layers
 }
 IMPORTS_OS = r"\b(import|from) os\b"
 MAY_FORK = {
     "flow/forks.py",
-    "bench/launcher_child.py",
-    "transports/supervision/child.py",
-    "transports/supervision/sandboxed.py",  # the launcher, which holds no secret and must start quickly
-    "ready/server.py",
+    "addons/bench/launcher_child.py",
+    "system/supervision/child.py",
+    "addons/sandbox/supervision.py",  # the launcher, which holds no secret and must start quickly
+    "cli/daemon/server.py",
 }
 
 

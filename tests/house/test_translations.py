@@ -17,7 +17,7 @@ from jeepney.low_level import Endianness, Header, HeaderFields, Message, Message
 from factorywager import errors
 from factorywager.errors import StoreError
 from factorywager.stores.aws import translate as aws
-from factorywager.stores.aws.answers import parse_response
+from factorywager.stores.aws.responses import parse_response
 from factorywager.stores.azure import translate as azure
 from factorywager.stores.conjur import translate as conjur
 from factorywager.stores.credential_manager import translate as windows
@@ -28,11 +28,11 @@ from factorywager.stores.keychain import translate as macos
 from factorywager.stores.kubernetes import translate as kubernetes
 from factorywager.stores.onepassword import translate as onepassword
 from factorywager.stores.openbao import translate as openbao
-from factorywager.stores.openbao.answers import OpenBaoResponse
+from factorywager.stores.openbao.responses import OpenBaoResponse
 from factorywager.stores.rest import RestResponse
 from factorywager.stores.secret_service import translate as dbus
 from factorywager.stores.vault import translate as vault
-from factorywager.transports.bus.wire.received import IncomingMessage
+from factorywager.system.bus.wire.received import IncomingMessage
 
 ROOMS = Path(dbus.__file__).parents[1]
 

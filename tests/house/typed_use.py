@@ -16,7 +16,7 @@ from factorywager import (
     blocking,
     secrets,
 )
-from factorywager.model.several import PartialValues
+from factorywager.model.partial_values import PartialValues
 
 
 def blocking_facade(own: Secrets) -> None:

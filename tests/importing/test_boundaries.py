@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports.files.exchange import _set_owner
+from factorywager.system.files.exchange import _set_owner
 from harness.command_line import CommandLine
 
 from .workshop import NEXT, OTHER, SECRET, commit, import_files, read_manifest, run_env, write

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from factorywager.project.dotenv.setters import has_default
+from factorywager.project.dotenv.defaults import has_default
 from harness.command_line import CommandLine
 from importing.workshop import DJANGO, SECRET, find_reference, import_files, read_manifest, run_env, write
 

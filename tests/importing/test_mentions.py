@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.migration.importing.detection import tree
 from factorywager.migration.importing.readers import RepositorySurvey
-from factorywager.migration.starts import find_start_command
+from factorywager.migration.start_command import find_start_command
 from harness.command_line import CommandLine
 
 from .test_readers import CONFIG, DOTENV, find_loaders, list_caveats, package, write_files

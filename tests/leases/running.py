@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from factorywager.flow import Flow
-from factorywager.transports.http import HttpRequest
+from factorywager.system.http import HttpRequest
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine
 from harness.parts import require

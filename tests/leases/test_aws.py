@@ -20,11 +20,11 @@ from urllib.parse import parse_qs
 
 import pytest
 
+from factorywager.addons.leases.aws import AwsLeaseIssuer
+from factorywager.addons.leases.lease import AuthLookup
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, FactoryWagerError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
-from factorywager.leases.aws import AwsLeaseIssuer
-from factorywager.leases.lease import AuthLookup
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.aws import REGION, Moto

@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.leases.azure import AzureLeaseIssuer
 from factorywager.errors import ArgumentValueError
 from factorywager.flow import Deadline
-from factorywager.leases.azure import AzureLeaseIssuer
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.azure import CLIENT, PASSWORD, TENANT, TOKEN, Entra, refused_login

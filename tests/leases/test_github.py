@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.leases import github as module
+from factorywager.addons.leases.github import GitHubLeaseIssuer, get_api_url, load_private_key
+from factorywager.addons.leases.lease import LeaseGrant, UnrevokedError
 from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow import Deadline, Flow, Pause
 from factorywager.flow.blocking import run
-from factorywager.leases import github as module
-from factorywager.leases.github import GitHubLeaseIssuer, get_api_url, load_private_key
-from factorywager.leases.lease import LeaseGrant, UnrevokedError
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.leases.google import GoogleLeaseIssuer
 from factorywager.errors import ArgumentValueError
 from factorywager.flow import Deadline
-from factorywager.leases.google import GoogleLeaseIssuer
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine

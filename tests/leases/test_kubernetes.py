@@ -10,12 +10,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from factorywager.addons.leases import kubernetes
+from factorywager.addons.leases.kubernetes import KubernetesLeaseIssuer
+from factorywager.addons.leases.lease import UnrevokedError
 from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.leases import kubernetes
-from factorywager.leases.kubernetes import KubernetesLeaseIssuer
-from factorywager.leases.lease import UnrevokedError
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine

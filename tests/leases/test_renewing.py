@@ -10,15 +10,15 @@ from pathlib import Path
 
 import pytest
 
-import factorywager.leases.leases as module
-from factorywager import leases as room
+import factorywager.addons.leases.leases as module
+from factorywager.addons import leases as room
+from factorywager.addons.leases.lease import LeaseRecord
+from factorywager.addons.leases.lease_ledger import LeaseLedger
+from factorywager.addons.leases.leases import LeaseManager
+from factorywager.addons.leases.openbao import TOKEN_TTL, OpenBaoLeaseIssuer, build_openbao_config
 from factorywager.errors import AccessDeniedError, DeadlineError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.leases.lease import LeaseRecord
-from factorywager.leases.leases import LeaseManager
-from factorywager.leases.openbao import TOKEN_TTL, OpenBaoLeaseIssuer, build_openbao_config
-from factorywager.leases.register import LeaseLedger
 from factorywager.operations import Operations
 from factorywager.running.lease_renewal import LeaseRenewal
 from factorywager.stores.store import Terms

@@ -8,20 +8,20 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from factorywager.addons.integrations.setup.integrations import INTEGRATIONS
+from factorywager.addons.leases.lease import JOURNAL_KIND as LEASES
+from factorywager.addons.rotation.record import JOURNAL_KIND as ROTATIONS
+from factorywager.addons.sync.record import JOURNAL_KIND as SYNCS
 from factorywager.errors import UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.leases.lease import JOURNAL_KIND as LEASES
-from factorywager.ledger.journal import Codec, Journal, Stage, decode_item, decode_journal, encode_item, encode_journal
-from factorywager.ledger.records import SERVICE, JournalKind, JournalReader
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
-from factorywager.rotation.rotated import JOURNAL_KIND as ROTATIONS
+from factorywager.records.journal import Codec, Journal, Stage, decode_item, decode_journal, encode_item, encode_journal
+from factorywager.records.reader import SERVICE, JournalKind, JournalReader
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.applied import JOURNAL_KIND as SYNCS
-from factorywager.tools.integrations.integrations import INTEGRATIONS
 
 ROOMS = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS, LEASES)
 NOW = 1_800_000_000

@@ -9,15 +9,15 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.setup.integrations import INTEGRATIONS, IntegrationRecord
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import HomeRelocation
-from factorywager.ledger.records import JournalReader
 from factorywager.operations import Operations
+from factorywager.records.journal import HomeRelocation
+from factorywager.records.reader import JournalReader
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.entries import VaultEntries
 from factorywager.stores.vault.store import VaultStore
-from factorywager.tools.integrations.integrations import INTEGRATIONS, IntegrationRecord
 from harness.command_line import CommandLine
 
 _NPMRC = "//registry.npmjs.org/:_authToken=npm_made0up0000000000000000000000000000\n"

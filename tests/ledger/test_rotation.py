@@ -15,14 +15,14 @@ from typing import Any
 
 import pytest
 
-from factorywager import ledger
+from factorywager import records as ledger
 from factorywager.errors import DeadlineError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.ledger.ledger import UNDO_SECONDS
-from factorywager.ledger.records import JournalReader
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations, checked
+from factorywager.records.journal import Stage
+from factorywager.records.reader import JournalReader
+from factorywager.records.writer import UNDO_SECONDS
 from factorywager.stores.vault.store import VaultStore
 from harness.forks import die_at_line, fork, status_of
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.migration.importing.spelling import parse_written_value, reads_line
+from factorywager.migration.importing.value_syntax import parse_written_value, reads_line
 from factorywager.project.dotenv.loaders import LOADERS, escape_for_loaders
 from harness.loaders import PROBES
 

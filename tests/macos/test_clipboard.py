@@ -8,8 +8,8 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from factorywager.entries.clipboard import macos
-from factorywager.entries.clipboard.keeper import ValueFingerprint
+from factorywager.cli.secrets.clipboard import macos
+from factorywager.cli.secrets.clipboard.keeper import ValueFingerprint
 from factorywager.errors import PlatformError
 from factorywager.model import Secret
 from harness.pasteboard import TEXT, Pasteboard, compile_appkit

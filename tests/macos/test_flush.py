@@ -15,7 +15,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.vault.engine import VaultEngine
-from factorywager.transports.files.writing import write_atomically
+from factorywager.system.files.writing import write_atomically
 from harness.macos import F_FULLFSYNC
 
 

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports import system_cas
-from factorywager.transports.database_tls.context import create_tls_context
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.http_network import load_trusted_cas
+from factorywager.system import system_cas
+from factorywager.system.database_tls.context import create_tls_context
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.http_network import load_trusted_cas
 from harness.web_server import Authority
 
 Connect = Callable[[str | None], ssl.SSLContext]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from factorywager.detection.login import Login
-from factorywager.matching.accesses import apply_secret_change, contains_secret, find_logins, list_contained_secrets
+from factorywager.matching.logins import apply_secret_change, contains_secret, find_logins, list_contained_secrets
 
 OLD, NEW = "made-up-4711", "made-up-4712"
 

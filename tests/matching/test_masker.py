@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.matching.anchors import SearchPattern
-from factorywager.matching.hidden import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
+from factorywager.matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
 from factorywager.matching.masker import MakeFinder, Masker, PurePythonFinder, format_mask
 from factorywager.running.masking import LazyEngineFinder, MaskEngine, _make_filler
 from factorywager.testing.samples import ODD_TEXTS

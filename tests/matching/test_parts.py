@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 from factorywager.detection.indirect_values import describe_indirect_value
 from factorywager.detection.names import is_setting
 from factorywager.errors import ArgumentValueError
-from factorywager.matching.accesses import apply_secret_change
+from factorywager.matching.logins import apply_secret_change
 from factorywager.matching.parts import MAX_SEPARATORS, MAX_TEXT_LENGTH, find_secret_parts
 from harness.repeats import often
 

@@ -10,11 +10,11 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import SERVICE, JournalReader
-from factorywager.migration import earlier_records
+from factorywager.migration import legacy_records
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
+from factorywager.records.reader import SERVICE, JournalReader
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of
 from harness.repeats import stride
@@ -126,7 +126,7 @@ def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Worksh
     for number in count(random.randint(1, step), step):
 
         def killed() -> None:
-            die_at_line(number, earlier_records, vault)  # noqa: B023
+            die_at_line(number, legacy_records, vault)  # noqa: B023
             hold()
 
         status = status_of(fork(killed))

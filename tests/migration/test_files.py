@@ -23,18 +23,18 @@ from factorywager.errors import (
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import Progress
-from factorywager.ledger.ledger import UNDO_SECONDS
-from factorywager.ledger.records import JournalReader
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.migration.plan import FileTreatment
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.transaction import MigrationPhase
 from factorywager.model import Ref, Secret
 from factorywager.project.value_files import KIND
+from factorywager.records.reader import JournalReader
+from factorywager.records.writer import UNDO_SECONDS
 from factorywager.stores.store import Options
-from factorywager.transports.files import exchange
-from factorywager.transports.files.exchange import FileDraft
-from factorywager.transports.files.reading import read_user_file
+from factorywager.system.files import exchange
+from factorywager.system.files.exchange import FileDraft
+from factorywager.system.files.reading import read_user_file
 from harness.forks import fork, status_of
 from harness.gnome_keyring import GnomeKeyring
 from harness.work import counted

@@ -16,11 +16,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager import ledger, migration
+from factorywager import migration, records
 from factorywager.errors import UnavailableError
 from factorywager.migration.plan import FileTreatment
 from factorywager.operations import checked
-from factorywager.transports import files
+from factorywager.system import files
 from harness.command_line import CommandLine
 from harness.forks import die_at_line, fork, status_of
 from harness.gnome_keyring import GnomeKeyring
@@ -136,7 +136,7 @@ def kill_at_lines(workshop: Workshop, every: int) -> int:
                 workshop.migrate()
 
             def work() -> None:
-                die_at_line(number, migration, ledger, checked, files)  # noqa: B023
+                die_at_line(number, migration, records, checked, files)  # noqa: B023
                 workshop.undo() if undoing else workshop.migrate()  # noqa: B023
 
             status = status_of(fork(work))

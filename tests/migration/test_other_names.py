@@ -11,7 +11,7 @@ from factorywager.blocking import HybridConfig, Secrets
 from factorywager.errors import NotFoundError
 from factorywager.model import Ref
 from factorywager.model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
-from factorywager.project.other_names import get_alternate_ref, get_legacy_name
+from factorywager.project.legacy_names import get_alternate_ref, get_legacy_name
 from harness.command_line import CommandLine
 
 OWN = "com.example.shop"

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from factorywager.migration.start_command import find_start_command
 from factorywager.migration.starting.edits import SuggestedEdit, find_edits
 from factorywager.migration.starting.files import list_compose_services
-from factorywager.migration.starts import find_start_command
 from formats.compose import PROGRAM as COMPOSE
 from harness.command_line import CommandLine, Done
 from harness.parts import require

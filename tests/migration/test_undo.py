@@ -16,7 +16,7 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import OnProgress, Progress
 from factorywager.formats.found import FoundValue
-from factorywager.migration.leftovers import list_remaining_drafts
+from factorywager.migration.leftover_drafts import list_remaining_drafts
 from factorywager.migration.migrations import MigrationJob
 from factorywager.migration.plan import FileTreatment, PrecomputedEdit
 from factorywager.migration.runs import MigrationSelector
@@ -25,7 +25,7 @@ from factorywager.migration.transaction import MigrationPhase, MigrationProgress
 from factorywager.model import Ref, Secret
 from factorywager.project import value_files as source
 from factorywager.stores.store import Options
-from factorywager.transports.files import exchange
+from factorywager.system.files import exchange
 from harness.forks import fork, status_of
 from migration.workshop import Workshop, die_at
 

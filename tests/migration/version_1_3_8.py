@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import Final, Literal, TypeAlias
 
 from factorywager.flow.blocking import run
-from factorywager.ledger.records import JournalReader
-from factorywager.ledger.sealed import make_record_directory
 from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
+from factorywager.records.reader import JournalReader
+from factorywager.records.vaults import make_record_directory
 from factorywager.stores.store import Options
 from factorywager.stores.vault.wire import Mode
 from migration.workshop import NOW, Workshop

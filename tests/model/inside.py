@@ -21,8 +21,8 @@ def create_key(pinentry):
 
 def show_ui():
     """Print the first screen of `fw ui`."""
-    from factorywager.ui.app import OverviewApp
-    from factorywager.ui.commands.ui import Options
+    from factorywager.addons.ui.app import OverviewApp
+    from factorywager.addons.ui.commands.ui import Options
     from harness.screen import driven, text_of
 
     app, shown = OverviewApp(Options()), []

@@ -13,9 +13,9 @@ from factorywager.model import Ref
 from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.model.settings import Settings
 from factorywager.stores.openbao.access import build_access
-from factorywager.stores.openbao.answers import make_future_index
+from factorywager.stores.openbao.location import OpenBaoLocation, parse_location
 from factorywager.stores.openbao.paths import decode_ref, encode_path
-from factorywager.stores.openbao.place import OpenBaoLocation, parse_location
+from factorywager.stores.openbao.responses import make_future_index
 from factorywager.stores.openbao.session import OpenBaoSession
 from factorywager.stores.registry import PROVIDERS, open_store
 from factorywager.stores.store import Terms

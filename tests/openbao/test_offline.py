@@ -13,12 +13,12 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.main import main
-from factorywager.entries.purging import purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import AccessDeniedError, AuthenticationError, OfflineWarning, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
+from factorywager.middleware.offline import copies
 from factorywager.model import Ref
-from factorywager.offline import copies
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.command_line import CommandLine
 from harness.openbao import Development

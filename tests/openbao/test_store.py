@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.main import main
-from factorywager.entries.purging import purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,

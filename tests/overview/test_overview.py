@@ -12,20 +12,20 @@ from typing import Any
 
 import pytest
 
-from factorywager.broker.uses import RuleUsageLog
+from factorywager.addons.broker.usage_log import RuleUsageLog
+from factorywager.addons.diagnostics.attention import AttentionReason
+from factorywager.addons.diagnostics.overview.builder import OverviewBuilder, OverviewScope
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.overview.summary import list_unchecked
 from factorywager.cli.main import main
 from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow.blocking import run
-from factorywager.health.attention import AttentionReason
-from factorywager.ledger import leaks
 from factorywager.model import Ref
 from factorywager.model.ref import is_reserved
 from factorywager.operations import Operations
-from factorywager.overview.gathering import OverviewBuilder, OverviewScope
-from factorywager.overview.overview import Overview
-from factorywager.overview.wording import list_unchecked
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
+from factorywager.records import leaks
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 

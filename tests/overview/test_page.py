@@ -7,9 +7,9 @@ from html.parser import HTMLParser
 
 import pytest
 
+from factorywager.addons.diagnostics.overview.page import render_html
 from factorywager.cli.output import escape_text
 from factorywager.model import Info
-from factorywager.overview.page import render_html
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.ui.actions import ACTIONS, ActionContext
+from factorywager.addons.ui.source import OverviewSource
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.reader import parse_options
 from factorywager.model import Ref
-from factorywager.overview.overview import Overview
-from factorywager.ui.actions import ACTIONS, ActionContext
-from factorywager.ui.source import OverviewSource
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.long

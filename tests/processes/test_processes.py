@@ -16,10 +16,10 @@ import pytest
 
 from factorywager.errors import DeadlineError, PlatformError
 from factorywager.flow import Deadline
-from factorywager.transports import processes
-from factorywager.transports.child import ChildProcess
-from factorywager.transports.detached import start_detached
-from factorywager.transports.processes import Command, RunProcess, find_program, python_argv
+from factorywager.system import processes
+from factorywager.system.child import ChildProcess
+from factorywager.system.detached import start_detached
+from factorywager.system.processes import Command, RunProcess, find_program, python_argv
 from harness.process import eventually
 
 pytestmark = pytest.mark.external

@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
+from factorywager.project.kinds.inference import infer_type
 from factorywager.project.kinds.registry import parse_type
-from factorywager.project.kinds.shapes import infer_type
 from factorywager.project.manifest.writing import (
     UneditableManifestError,
     add_declarations,

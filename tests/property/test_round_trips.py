@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from factorywager import Secret
 from factorywager.api.arguments import MISSING, read_ref, read_set
 from factorywager.blocking import Secrets
-from factorywager.chain.best_practices import list_violations
+from factorywager.middleware.best_practices import list_violations
 from factorywager.model import Ref
 from harness.repeats import often
 from harness.samples import ODD_TEXTS

@@ -9,15 +9,15 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
-from factorywager.backup.file import open_backup
-from factorywager.backup.lines import BackupEntry
+from factorywager.addons.backup.file import open_backup
+from factorywager.addons.backup.lines import BackupEntry
 from factorywager.flow.blocking import run
-from factorywager.ledger.sealed import list_record_directories, open_record_vault
 from factorywager.operations import Operations
+from factorywager.records.vaults import list_record_directories, open_record_vault
+from factorywager.stores.full_entry import FullEntry
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
-from factorywager.stores.whole import FullEntry
 from harness import protection
 from harness.backups import KEY, PUBLIC
 from harness.command_line import CommandLine, Done

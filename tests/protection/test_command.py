@@ -22,11 +22,11 @@ from factorywager.cli.main import main
 from factorywager.errors import LockedError
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import Passphrase, PrivateKey
-from factorywager.ledger.sealed import list_record_directories, open_record_vault
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import PROTECTION
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
+from factorywager.records.vaults import list_record_directories, open_record_vault
 from factorywager.stores.registry import PROVIDERS
 from factorywager.stores.store import Options, Store
 from factorywager.stores.vault.store import VaultStore

@@ -11,10 +11,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from factorywager.addons.broker.commands.mcp import Options
+from factorywager.addons.broker.commands.mcp_project import AgentProject
+from factorywager.addons.broker.commands.mcp_tools import AgentTools
 from factorywager.blocking import Secrets
-from factorywager.broker.commands.mcp import Options
-from factorywager.broker.commands.mcp_project import AgentProject
-from factorywager.broker.commands.mcp_tools import AgentTools
 from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError, CanceledError, LockedError
@@ -316,9 +316,7 @@ def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> Non
 
 def test_ui_hides_a_protected_value_without_a_key_press(command: CommandLine) -> None:
     store_protected("com.factorywager.cli", "stripe-key", STRIPE)
-    program = (
-        "import runpy, factorywager.ui.value as v; v.SECONDS = 0; runpy.run_module('factorywager', None, '__main__')"
-    )
+    program = "import runpy, factorywager.addons.ui.value as v; v.SECONDS = 0; runpy.run_module('factorywager', None, '__main__')"
     terminal = start(command, "-c", program, "ui", TERM="xterm")
     terminal.expect("protected  ")
     terminal.type("v")

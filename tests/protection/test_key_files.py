@@ -10,15 +10,15 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.protect import prompts
+from factorywager.cli.protect.prompts import UserPrompter
 from factorywager.cli.terminal.prompts import Prompts
 from factorywager.errors import ArgumentValueError, AuthenticationError, CanceledError, LockedError, UnavailableError
 from factorywager.formats.age.identities import read_identities
 from factorywager.formats.age.plugins import PluginIdentity
+from factorywager.middleware.protection.key_files import KeyFile, unwrap_with_key_file, wrap_to_key_file
 from factorywager.model import Secret
-from factorywager.protection import prompts
-from factorywager.protection.key_files import KeyFile, unwrap_with_key_file, wrap_to_key_file
-from factorywager.protection.prompts import UserPrompter
-from factorywager.transports import age_plugin
+from factorywager.system import age_plugin
 from harness.age_keys import create_age_key, create_ssh_key, run_age
 from harness.age_plugin_mock import PIN, encode_bech32, generate_key, install_plugin
 from harness.parts import require

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.chain.links import Unlocker
 from factorywager.errors import (
     ArgumentValueError,
     CanceledError,
@@ -19,9 +18,10 @@ from factorywager.errors import (
     UnavailableError,
 )
 from factorywager.flow.blocking import run
+from factorywager.middleware.stack import Unlocker
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations, checked
-from factorywager.operations.rehearsal import DryRunOperations
+from factorywager.operations.dry_run import DryRunOperations
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.protection import create_key, make_unlocker, protect, read_stored, reveal

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.protect import pinentry, prompts
+from factorywager.cli.protect.pinentry import Pinentry, list_pinentries
+from factorywager.cli.protect.prompts import UserPrompter, describe_request
 from factorywager.errors import CanceledError, DeadlineError, LockedError
-from factorywager.protection import pinentry, prompts
-from factorywager.protection.pinentry import Pinentry, list_pinentries
-from factorywager.protection.prompts import UserPrompter, describe_request
-from factorywager.transports.trusted_programs import find_installed, find_recorded
+from factorywager.system.trusted_programs import find_installed, find_recorded
 from harness.parts import require
 from harness.process import PATIENCE, Process
 from harness.terminal import Terminal
@@ -24,7 +24,7 @@ from harness.terminal import Terminal
 ASK = """
 import sys
 from factorywager.errors import FactoryWagerError
-from factorywager.protection.prompts import UserPrompter, describe_request
+from factorywager.cli.protect.prompts import UserPrompter, describe_request
 try:
     with UserPrompter(describe_request(["STRIPE_KEY"], ["npm", "run", "dev"])) as person:
         print(person.ask_until_correct("Passphrase", lambda typed: "opened" if typed.reveal() == "right" else None))

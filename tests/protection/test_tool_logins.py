@@ -13,16 +13,16 @@ from urllib.parse import quote
 
 import pytest
 
+from factorywager.addons.integrations.passwords import Passwords
+from factorywager.addons.integrations.setup.integrations import INTEGRATIONS
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.ledger.records import JournalReader
 from factorywager.model import Secret
 from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
-from factorywager.running.tool_files import _uses_registry
-from factorywager.tools.integrations.integrations import INTEGRATIONS
-from factorywager.tools.passwords import Passwords
+from factorywager.records.journal import Stage
+from factorywager.records.reader import JournalReader
+from factorywager.running.npm_credentials import _uses_registry
 from harness import protection
 from harness.command_line import CommandLine
 from harness.parts import require

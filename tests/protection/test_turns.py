@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.terminal.turns import lock_prompts
+from factorywager.cli.terminal.prompt_lock import lock_prompts
 from factorywager.errors import DeadlineError
 from factorywager.flow import Deadline
 from harness.parts import require
@@ -24,8 +24,8 @@ ASK = """
 import os, sys
 from factorywager.cli.terminal.prompts import Prompts
 from factorywager.errors import FactoryWagerError
-from factorywager.protection.prompts import UserPrompter
-from factorywager.transports.files.lock import FileLock
+from factorywager.cli.protect.prompts import UserPrompter
+from factorywager.system.files.lock import FileLock
 
 def note_waiting(lock, obtain=FileLock.obtain):
     return obtain(lock) or bool(open("waiting", "w").close())

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.rotation.drivers import make
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
+from factorywager.addons.rotation.state_machine import RotationMachine
 from factorywager.cli.main import main
 from factorywager.errors import PlatformError
 from factorywager.flow.blocking import run
-from factorywager.ledger import leaks
 from factorywager.migration import transaction
 from factorywager.model import Ref, standard_names
 from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
-from factorywager.rotation.drivers import make
-from factorywager.rotation.machine import RotationMachine
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records import leaks
 from harness.command_line import CommandLine
 from harness.protection import make_unlocker
 

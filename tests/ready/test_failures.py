@@ -79,6 +79,6 @@ def test_a_full_output(ready: Ready) -> None:
 @pytest.mark.long
 def test_a_server_that_nobody_asks_ends(fresh: Ready) -> None:
     path = fresh.runtime / "factorywager" / "ready-1"
-    code = "import sys; from factorywager.ready.server import serve; serve(sys.argv[1], idle=0.1)"
+    code = "import sys; from factorywager.cli.daemon.server import serve; serve(sys.argv[1], idle=0.1)"
     assert subprocess.run([sys.executable, "-c", code, path], env=fresh.env, timeout=60).returncode == 0
     assert [each.name for each in path.parent.iterdir()] == ["ready-1.lock"]

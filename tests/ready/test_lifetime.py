@@ -19,7 +19,7 @@ from .conftest import Ready
 pytestmark = pytest.mark.long
 
 _FEW_FILES = ["sh", "-c", 'ulimit -Sn 1024; exec "$@"', "sh"]
-_SERVE = "import sys; from factorywager.ready.server import serve; serve(sys.argv[1], idle=float(sys.argv[2]))"
+_SERVE = "import sys; from factorywager.cli.daemon.server import serve; serve(sys.argv[1], idle=float(sys.argv[2]))"
 
 
 @pytest.mark.parametrize("proc", [("--proc", "/proc"), ()], ids=["its own /proc", "the host's /proc"])

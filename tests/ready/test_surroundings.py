@@ -67,7 +67,7 @@ def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str
 def test_a_caller_proves_that_it_may_look_at_the_server(known: bool) -> None:
     """As the client does it: Landlock would prevent that."""
     code = (
-        "import socket; from factorywager.ready.caller import read_context, adopt_client_context\n"
+        "import socket; from factorywager.cli.daemon.caller import read_context, adopt_client_context\n"
         "ours, theirs = socket.socketpair(); ours.sendall(b'proof fw'); ours.shutdown(1)\n"
         f"adopt_client_context(theirs, read_context('/proc/self'), {b'proof ' if known else b'guess '})"
     )

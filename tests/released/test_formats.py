@@ -12,11 +12,12 @@ from typing import NamedTuple
 
 import pytest
 
-from factorywager.audit.format.state import STATE_BYTES
+from factorywager.addons.sync import base
 from factorywager.errors import CorruptError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.history import archive
+from factorywager.middleware.audit.format.state import STATE_BYTES
+from factorywager.middleware.history import archive
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.stores.memory import ProcessMemory
@@ -24,7 +25,6 @@ from factorywager.stores.store import PLAIN, Terms
 from factorywager.stores.vault import wire as formats
 from factorywager.stores.vault.engine import VaultEngine
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync import base
 from harness.command_line import CommandLine
 from sync.machines import Machine, fill, held
 

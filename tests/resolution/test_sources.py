@@ -29,7 +29,7 @@ from factorywager.errors import (
     PlatformError,
 )
 from factorywager.flow import Deadline, Flow, Pause, Work, asynchronous, blocking
-from factorywager.flow.together import FlowResult, Gather
+from factorywager.flow.gather import FlowResult, Gather
 from factorywager.model import Ref, Secret
 from factorywager.project.outcome import ValueOutcome
 from harness.parts import require

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
+from factorywager.model.embedded_references import find_references, replace_references, split_references
 from factorywager.model.reference import Reference
-from factorywager.model.references import find_references, replace_references, split_references
 
 _NAME = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0"), min_size=1)
 _FIELD = st.none() | st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0~/"), min_size=1).map(

@@ -12,20 +12,20 @@ from typing import Any, Protocol
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ConflictError, StoreError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.ledger.ledger import JournalWriter
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records.journal import Stage
+from factorywager.records.writer import JournalWriter
 from factorywager.stores.vault.store import VaultStore
+from factorywager.system import sockets
 from factorywager.testing.conformance.drivers import changing
-from factorywager.transports import sockets
 from harness.forks import fork, status_of
 from harness.process import eventually
 from harness.repeats import rarely

@@ -13,6 +13,9 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
@@ -23,9 +26,6 @@ from factorywager.errors import (
 )
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.aws import REGION, Moto

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Means
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Means
 from harness.web_server import WebServer
 from rotation.campaign import SERVICE, operations
 

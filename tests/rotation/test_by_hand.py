@@ -9,12 +9,12 @@ from collections.abc import Iterator
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.model import Secret
-from factorywager.rotation import drivers
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records.journal import Stage
 from harness.web_server import WebServer
 from rotation.campaign import NOW, operations, store, stored
 

@@ -9,15 +9,15 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import ROTATIONS
 from factorywager.operations import Operations
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Facts
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records.journal import Stage
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.openbao import TOKEN, Development
 from harness.process import eventually

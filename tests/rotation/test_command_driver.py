@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.rotation.rotations import RotationTask
 from factorywager.testing import DriverConformance
 from rotation.campaign import campaign, drawn, rotations, store, stored
 

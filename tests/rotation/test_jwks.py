@@ -13,14 +13,14 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.addons.rotation.key_pairs import public_jwk
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ArgumentValueError, CorruptError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.key_pairs import public_jwk
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from harness.web_server import WebServer
 from rotation.campaign import NOW, campaign, drawn, held_off, rotations, store, stored

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.scan.finding import Finding, ScanTarget, find_leaked_entries
 from factorywager.cli.main import main
 from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.errors import UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger import leaks
 from factorywager.model import Ref, Secret
-from factorywager.scan.finding import Finding, ScanTarget, find_leaked_entries
+from factorywager.records import leaks
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.parts import require

@@ -9,13 +9,13 @@ import threading
 import pytest
 
 from factorywager import AsyncSecrets, Rotation, blocking
+from factorywager.addons.rotation.drivers.generated import Generated
 from factorywager.errors import NotFoundError
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.model import Secret
 from factorywager.model.home import records_home
-from factorywager.rotation.drivers.generated import Generated
 from factorywager.stores.vault.store import VaultStore
-from factorywager.transports.files.lock import FileLock
+from factorywager.system.files.lock import FileLock
 from harness.process import PATIENCE, eventually
 from rotation.campaign import SERVICE, store
 

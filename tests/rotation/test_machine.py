@@ -10,16 +10,16 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation.driver import Driver, Facts, Means
+from factorywager.addons.rotation.drivers.generated import Generated
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.addons.rotation.state_machine import RotationMachine
 from factorywager.errors import ConflictError, DeadlineError, FactoryWagerError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
-from factorywager.rotation.driver import Driver, Facts, Means
-from factorywager.rotation.drivers.generated import Generated
-from factorywager.rotation.machine import RotationMachine
-from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from harness.forks import fork, status_of
 from rotation.campaign import NOW, STEPS, campaign, drawn, rotations, store, stored
 

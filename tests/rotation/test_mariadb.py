@@ -7,12 +7,12 @@ from functools import partial
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.detection.login import parse_login
 from factorywager.errors import ConflictError, DeadlineError, PlatformError, UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation import drivers
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.databases import PLUGINS, Database

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from harness.openbao import TOKEN, Api, Development
 from rotation.campaign import SERVICE, STEPS, campaign, drawn, held_off, rotations, store, stored

@@ -10,20 +10,20 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.databases.postgresql.scram import verifier
+from factorywager.addons.databases.postgresql.session import PostgreSQLSession
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.api import database
 from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, DeadlineError, PlatformError, UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
-from factorywager.rotation import drivers
-from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
-from factorywager.transports.postgresql.scram import verifier
-from factorywager.transports.postgresql.session import PostgreSQLSession
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from rotation.campaign import SERVICE, campaign, drawn, full, held_off, operations, rotations, store, stored

@@ -8,6 +8,9 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.databases.postgresql.scram import verifier
+from factorywager.addons.databases.postgresql.session import PostgreSQLSession
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     AuthenticationError,
@@ -18,11 +21,8 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import RotationTask
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.postgresql.scram import verifier
-from factorywager.transports.postgresql.session import PostgreSQLSession
+from factorywager.records.journal import Stage
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.postgres import ADMIN, Postgres
 from harness.process import PATIENCE, eventually
 from rotation.campaign import rotations, store, stored

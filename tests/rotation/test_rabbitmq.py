@@ -18,16 +18,16 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.databases.amqp_session import AmqpSession, _encode_frame
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotated import RotationState
-from factorywager.rotation.rotations import RotationTask
-from factorywager.rotation.wire.amqp_session import AmqpSession, _encode_frame
+from factorywager.records.journal import Stage
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually

@@ -11,16 +11,16 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.databases.redis_session import RedisSession
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation.rotations import RotationTask
-from factorywager.rotation.wire.redis_session import RedisSession
+from factorywager.records.journal import Stage
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports
@@ -245,7 +245,7 @@ def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
     for _ in range(2):
         run(mine.rotate(RotationTask(ref, "redis", {})))
     assert _client(other(str(config)).replace(FIRST, parse_login(stored(ref)).password))
-    monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_localhost", lambda host: False)
+    monkeypatch.setattr("factorywager.addons.rotation.drivers.redis_config.is_localhost", lambda host: False)
     with pytest.raises(ConflictError, match="users may be defined in an included file"):
         run(mine.rotate(RotationTask(ref, "redis", {})))
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.rotation import revocation
+from factorywager.addons.rotation.commands.revoking import parse_issuer_url
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
-from factorywager.rotation import revocation
-from factorywager.rotation.commands.revoking import parse_issuer_url
 from harness.command_line import CommandLine
 from harness.issuers import GITHUB, ISSUERS, Issuer
 from harness.terminal import Terminal

@@ -10,12 +10,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from factorywager.backup.commands import backup
+from factorywager.addons.backup.commands import backup
 from factorywager.cli.reader import parse_options
 from factorywager.cli.timers import choose_scheduler
 from factorywager.errors import ArgumentValueError, UnavailableError
-from factorywager.transports import timers
-from factorywager.transports.processes import IMPORT_PATH
+from factorywager.system import timers
+from factorywager.system.processes import IMPORT_PATH
 from harness.command_line import CommandLine
 
 BOTH = [("rotate",), ("vault", "backup", ".", "--sheet")]

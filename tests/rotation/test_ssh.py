@@ -13,12 +13,12 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation.drivers import ssh
+from factorywager.addons.rotation.key_pairs import public_ssh_key
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
-from factorywager.rotation.drivers import ssh
-from factorywager.rotation.key_pairs import public_ssh_key
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from harness.parts import require
 from harness.ports import free_ports

@@ -7,6 +7,9 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     AccessDeniedError,
@@ -19,11 +22,8 @@ from factorywager.errors import (
 )
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.operations import Operations
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import RotationTask
+from factorywager.records.journal import Stage
 from factorywager.stores.memory import MemoryStore
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.cli.main import main
 from factorywager.detection.login import Login
 from factorywager.errors import ArgumentValueError, AuthenticationError
 from factorywager.flow.blocking import run
-from factorywager.matching.accesses import find_logins
+from factorywager.matching.logins import find_logins
 from factorywager.model import Secret
-from factorywager.rotation.rotations import RotationTask
 from harness.postgres import ADMIN, Postgres
 from rotation.campaign import SERVICE, operations, rotations, store, stored
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from factorywager.transports.supervision import files
-from factorywager.transports.supervision.private_folder import open_private_folder
+from factorywager.system.supervision import files
+from factorywager.system.supervision.private_folder import open_private_folder
 
 
 def test_the_disk_is_used_only_after_consent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.matching.hidden import list_masked_forms
+from factorywager.matching.masked_forms import list_masked_forms
 from factorywager.matching.masker import Masker, PurePythonFinder
 
 

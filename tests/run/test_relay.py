@@ -11,10 +11,10 @@ from functools import partial
 
 import pytest
 
-from factorywager.matching.hidden import MaskedForm
+from factorywager.matching.masked_forms import MaskedForm
 from factorywager.matching.masker import Masker, PurePythonFinder, format_mask
 from factorywager.running.masking import MaskEngine
-from factorywager.transports.supervision.relay import OutputRelay
+from factorywager.system.supervision.relay import OutputRelay
 from harness.process import PATIENCE
 from harness.repeats import often
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports import keyctl
+from factorywager.system import keyctl
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows cannot replace a process")
@@ -175,9 +175,7 @@ def test_the_command_has_a_session_keyring_of_its_own(command: CommandLine) -> N
     # what the kernel remembers of their audit logs
     key = keyctl.add_key(b"user", b"factorywager:test", b"made-up", ctypes.c_size_t(7), keyring)
     assert key > 0
-    search = (
-        "from factorywager.transports.keyctl import *; print(keyctl(10, SESSION, b'user', b'factorywager:test', 0))"
-    )
+    search = "from factorywager.system.keyctl import *; print(keyctl(10, SESSION, b'user', b'factorywager:test', 0))"
     try:
         outside = subprocess.run([sys.executable, "-c", search], env=command.env, capture_output=True, timeout=60)
         inside = command("run", "--", sys.executable, "-c", search)

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from factorywager.transports.windows_programs import build_command_line, find_executable
+from factorywager.system.windows_programs import build_command_line, find_executable
 
 
 # what Rust's standard library makes of them (library/std/src/sys/args/windows.rs, make_bat_command_line)

@@ -22,7 +22,7 @@ INSTALLERS = ["npm", "pnpm", "pip", "uv", "cargo"]
 # Runs a command beside a kernel key and two listening sockets.
 _SESSION = """
 import socket, subprocess, sys
-from factorywager.transports import keyctl
+from factorywager.system import keyctl
 keyctl.leave_session(linked=False)
 keyctl.add_key(b"user", b"made-up", b"made-up", 7, keyctl.SESSION)
 listeners = [socket.create_server(name, family=socket.AF_UNIX) for name in ("\\0made-up", "server.sock")]

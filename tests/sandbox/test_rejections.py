@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker import containment
-from factorywager.broker.installs.installation import find_install_target
+from factorywager.addons import sandbox
+from factorywager.addons.sandbox.installs.installation import find_install_target
 from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
 from factorywager.cli.session import Session
@@ -50,7 +50,7 @@ def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.external
 def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setattr(containment, "_SYSTEM_PATH", str(tmp_path))
+    monkeypatch.setattr(sandbox, "_SYSTEM_PATH", str(tmp_path))
     with pytest.raises(PlatformError, match="--sandbox requires bubblewrap") as caught:
         _run("--", "true")
     assert "--contain" not in str(caught.value.hint)

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.installs.differences import check_differences
-from factorywager.broker.installs.installation import find_install_target
+from factorywager.addons.sandbox.installs.differences import check_differences
+from factorywager.addons.sandbox.installs.installation import find_install_target
 from factorywager.errors import ArgumentValueError
 from harness.isolated import Isolated
 from harness.package_registry import Registry

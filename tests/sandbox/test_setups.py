@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.broker.installs.installation import find_install_target
-from factorywager.broker.installs.registries import Registries, StoredLogins
+from factorywager.addons.sandbox.installs.installation import find_install_target
+from factorywager.addons.sandbox.installs.registries import Registries, StoredLogins
 from factorywager.errors import ArgumentValueError, PlatformError
 from harness.isolated import Isolated
 from harness.package_registry import TOKEN, Registry
@@ -20,7 +20,7 @@ from .projects import PACKAGE, SANDBOX, activate, run_script, set_up, write_file
 
 def _load_node_settings(home: Path, environment: dict[str, str]) -> tuple[Registries, dict[str, list[str]]]:
     """Return the settings, and the hosts that each real value may go to."""
-    from factorywager.broker.installs.node_tool_settings import load_node_tool_settings
+    from factorywager.addons.sandbox.installs.node_tool_settings import load_node_tool_settings
 
     registries = Registries(environment, str(home), StoredLogins(lambda _: None, lambda *_: None, lambda *_: None))
     load_node_tool_settings(registries, str(home / "shop"))

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan.scan import ScanReport, Scope, scan
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.scan.scan import ScanReport, Scope, scan
 from factorywager.stores.memory import MemoryStore
 from harness.command_line import CommandLine
 from harness.parts import require

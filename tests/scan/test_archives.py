@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from factorywager.scan.scan import ScanReport
-from factorywager.scan.unpacking import UnpackLimits
+from factorywager.addons.scan.scan import ScanReport
+from factorywager.addons.scan.unpacking import UnpackLimits
 
 Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"

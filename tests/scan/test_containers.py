@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
 
 Search = Callable[..., ScanReport]
@@ -161,7 +161,7 @@ _SCAN = """
 import sys; from pathlib import Path
 from factorywager.flow import blocking; from factorywager.model import Ref, Secret
 from factorywager.operations import Operations; from factorywager.stores.memory import MemoryStore
-from factorywager.scan.scan import Scope, scan
+from factorywager.addons.scan.scan import Scope, scan
 o = Operations(MemoryStore()); blocking.run(o.set(Ref('com.example.scan', 'n'), Secret('madeup_0123456789abcdef')))
 r = blocking.run(scan(o, Scope([sys.argv[1]])))
 peak = Path('/proc/self/status').read_text().partition('VmHWM:')[2].split()[0]
@@ -188,7 +188,7 @@ def test_a_bomb_takes_little_memory_and_is_reported(name: str, tmp_path: Path) -
 def test_a_small_bomb_gives_out_no_more_than_is_asked_for(
     keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from factorywager.scan.unpacking import UnpackLimits
+    from factorywager.addons.scan.unpacking import UnpackLimits
 
     keep(entry=_VALUE)
     packed = io.BytesIO()
@@ -203,7 +203,7 @@ def test_a_small_bomb_gives_out_no_more_than_is_asked_for(
 def test_a_zip_behind_a_large_program_is_unpacked(
     keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from factorywager.scan import scanner
+    from factorywager.addons.scan import scanner
 
     monkeypatch.setattr(scanner, "_BUFFER_SIZE", 1 << 14)
     keep(entry=_VALUE)

@@ -17,10 +17,10 @@ from pathlib import Path
 import pytest
 import zstandard
 
+from factorywager.addons.scan.scan import Scope, scan
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.scan.scan import Scope, scan
 from factorywager.stores.memory import MemoryStore
 from harness.encoders import Forms, encoded
 from harness.parts import require
@@ -157,7 +157,7 @@ def test_memory_does_not_grow_with_the_file(tmp_path: Path) -> None:
         "import sys; from pathlib import Path; from factorywager.blocking import Secrets\n"
         "from factorywager.operations import Operations; from factorywager.stores.memory import MemoryStore\n"
         "from factorywager.flow import blocking; from factorywager.model import Ref, Secret\n"
-        "from factorywager.scan.scan import Scope, scan\n"
+        "from factorywager.addons.scan.scan import Scope, scan\n"
         "o = Operations(MemoryStore()); blocking.run(o.set(Ref('s', 'n'), Secret('madeup_0123456789abcdef')))\n"
         "r = blocking.run(scan(o, Scope([sys.argv[1]])))\n"
         # not ru_maxrss, which begins with what the process that started this one had

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import GENERAL, TOKENS
-from factorywager.scan.unknown import SecretDetector
+from factorywager.matching.detector import SecretDetector
 from harness.parts import require
 from harness.planted import credentials, logins, places
 from harness.planted.credentials import Credential

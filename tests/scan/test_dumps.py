@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.dumps import iter_redis_strings
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.dumps import iter_redis_strings
+from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from harness.process import Process

@@ -19,8 +19,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.enclosed import EMBEDDED_MARKERS, iter_embedded_streams
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.embedded import EMBEDDED_MARKERS, iter_embedded_streams
+from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
 from harness.web_server import WebServer
 

@@ -14,10 +14,10 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
+from factorywager.addons.scan.searcher import Searcher
+from factorywager.addons.scan.stored_values import StoredValue
 from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
-from factorywager.scan.searcher import Searcher
-from factorywager.scan.stored_values import StoredValue
 from factorywager.testing.samples import ODD_TEXTS
 from harness.encoders import encoded
 

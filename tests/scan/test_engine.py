@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.scan import searcher
+from factorywager.addons.scan.searcher import Searcher
+from factorywager.addons.scan.stored_values import StoredValue
 from factorywager.matching.anchors import iter_anchors, iter_heads
 from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
-from factorywager.scan import searcher
-from factorywager.scan.searcher import Searcher
-from factorywager.scan.stored_values import StoredValue
 
 _VALUES = [
     "made-up_0123456789ABCdef",

@@ -9,6 +9,14 @@ from typing import Any
 
 import pytest
 
+from factorywager.addons.scan import page, proof
+from factorywager.addons.scan.commands.report import build_findings_table
+from factorywager.addons.scan.document import coverage, finding_document
+from factorywager.addons.scan.finding import Findings, ScanTarget
+from factorywager.addons.scan.scan import ScanReport, Scope
+from factorywager.addons.scan.scanner import Scanner
+from factorywager.addons.scan.searcher import Searcher
+from factorywager.addons.scan.stored_values import TOO_SHORT, SkippedEntry, StoredValue
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import Output
 from factorywager.cli.session import Session
@@ -16,18 +24,10 @@ from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow, blocking
-from factorywager.ledger.fingerprints import Fingerprints
 from factorywager.model import Ref, Secret
-from factorywager.model.several import PartialValues
+from factorywager.model.partial_values import PartialValues
 from factorywager.operations import Operations
-from factorywager.scan import page, proof
-from factorywager.scan.commands.report import build_findings_table
-from factorywager.scan.document import coverage, finding_document
-from factorywager.scan.finding import Findings, ScanTarget
-from factorywager.scan.scan import ScanReport, Scope
-from factorywager.scan.scanner import Scanner
-from factorywager.scan.searcher import Searcher
-from factorywager.scan.stored_values import TOO_SHORT, SkippedEntry, StoredValue
+from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan import repository
-from factorywager.scan.files import FileLimits
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan import repository
+from factorywager.addons.scan.files import FileLimits
+from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
 
 pytestmark = pytest.mark.external
@@ -27,7 +27,7 @@ _SCAN = """
 import re, resource, sys
 from factorywager.flow import blocking; from factorywager.model import Ref, Secret
 from factorywager.operations import Operations; from factorywager.stores.memory import MemoryStore
-from factorywager.scan.scan import Scope, scan
+from factorywager.addons.scan.scan import Scope, scan
 o = Operations(MemoryStore()); blocking.run(o.set(Ref('com.example.scan', 'n'), Secret(sys.argv[2])))
 r = blocking.run(scan(o, Scope([sys.argv[1]])))
 # not this process's ru_maxrss, which begins with what the process that started it had

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.exposure import add_exposure
-from factorywager.scan.finding import Finding, ScanTarget
+from factorywager.addons.scan.exposure import add_exposure
+from factorywager.addons.scan.finding import Finding, ScanTarget
 from harness.command_line import CommandLine
 from harness.parts import require
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan import scanner
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan import scanner
+from factorywager.addons.scan.scan import ScanReport
 
 _VALUE = 'made up: S3cr3t/+ "ä" $x'
 _TOKEN = "madeup_0123456789abcdefghijklmnop"

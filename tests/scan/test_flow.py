@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan.scan import ScanReport, Scope, scan
 from factorywager.flow import asynchronous, blocking
 from factorywager.flow.progress import Progress
 from factorywager.model.locked import LockedBuffer
 from factorywager.operations import Operations
-from factorywager.scan.scan import ScanReport, Scope, scan
 
 _VALUE = "madeup_0123456789abcdefghijklmnop_and_more_than_an_anchor"
 

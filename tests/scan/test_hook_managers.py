@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from factorywager.scan.hook import STAGES
+from factorywager.addons.scan.hook import STAGES
 from harness.parts import require
 from harness.writers import peer
 

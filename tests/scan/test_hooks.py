@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.hook import STAGES
+from factorywager.addons.scan.hook import STAGES
 from harness.command_line import CommandLine
 
 from .hooked_repository import VALUE as _VALUE

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.installed_files import _digest, _read
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.installed_files import _digest, _read
+from factorywager.addons.scan.scan import ScanReport
 
 Search = Callable[..., ScanReport]
 

@@ -10,13 +10,13 @@ from zipfile import ZipFile
 
 import pytest
 
+from factorywager.addons.scan import baseline, proof, sealing
+from factorywager.addons.scan.scan import ScanReport, Scope, scan, scan_for_baseline
 from factorywager.errors import ArgumentValueError, AuthenticationError, UnavailableError
 from factorywager.flow import Flow, blocking
-from factorywager.ledger import keys, signing
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.scan import baseline, proof, sealing
-from factorywager.scan.scan import ScanReport, Scope, scan, scan_for_baseline
+from factorywager.records import keys, signing
 from factorywager.stores.memory import MemoryStore
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"

@@ -12,16 +12,16 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan import searcher as searching
+from factorywager.addons.scan.finding import Finding, HitLocation
+from factorywager.addons.scan.locator import Window
+from factorywager.addons.scan.scan import ScanReport
+from factorywager.addons.scan.scanner import Scanner
+from factorywager.addons.scan.searcher import Searcher
+from factorywager.addons.scan.stored_values import StoredValue
 from factorywager.detection import assignments
+from factorywager.matching.copies import Hit
 from factorywager.model import Ref, Secret
-from factorywager.scan import searcher as searching
-from factorywager.scan.copies import Hit
-from factorywager.scan.finding import Finding, HitLocation
-from factorywager.scan.locator import Window
-from factorywager.scan.scan import ScanReport
-from factorywager.scan.scanner import Scanner
-from factorywager.scan.searcher import Searcher
-from factorywager.scan.stored_values import StoredValue
 from harness.parts import require
 
 _VALUE = "madeup_0123456789abcdef"

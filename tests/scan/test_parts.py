@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.baseline import Baseline
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.baseline import Baseline
+from factorywager.addons.scan.scan import ScanReport
 from harness.parts import require
 
 

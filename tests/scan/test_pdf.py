@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.scan import ScanReport
 
 Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"

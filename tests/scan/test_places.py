@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.places import known_places
-from factorywager.scan.scan import ScanReport
+from factorywager.addons.scan.places import known_places
+from factorywager.addons.scan.scan import ScanReport
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -120,7 +120,9 @@ def test_a_missing_journalctl_is_a_gap_only_if_there_is_a_journal(
     has_journal_files: bool, search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr("factorywager.scan.live._JOURNALS", [tmp_path if has_journal_files else tmp_path / "none"])
+    monkeypatch.setattr(
+        "factorywager.addons.scan.live._JOURNALS", [tmp_path if has_journal_files else tmp_path / "none"]
+    )
     report = search(tmp_path, places=frozenset({"journal"}))
     assert [each.path for each in report.skipped] == ["journal"] * has_journal_files
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import TOKENS
-from factorywager.scan.unknown import SecretDetector, find_possible_secrets
+from factorywager.matching.detector import SecretDetector, find_possible_secrets
 from harness.planted.credentials import bare, drawn, passwords
 from harness.planted.harmless import harmless
 from harness.planted.logins import LOGINS

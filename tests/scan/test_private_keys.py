@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.private_keys import list_keys
-from factorywager.scan.unknown import find_possible_secrets
+from factorywager.matching.detector import find_possible_secrets
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.external

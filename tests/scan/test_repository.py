@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan import scanner
+from factorywager.addons.scan.git_objects import CatFileParser
+from factorywager.addons.scan.locator import Window
+from factorywager.addons.scan.scan import ScanReport
 from factorywager.errors import CorruptError, PlatformError
-from factorywager.scan import scanner
-from factorywager.scan.git_objects import CatFileParser
-from factorywager.scan.locator import Window
-from factorywager.scan.scan import ScanReport
 from harness.parts import require
 
 pytestmark = pytest.mark.external
@@ -197,7 +197,7 @@ def test_blobs_larger_than_the_buffer_keep_their_lines(
 def test_a_moment_leaves_out_older_commits(
     repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from factorywager.scan.files import FileLimits
+    from factorywager.addons.scan.files import FileLimits
 
     keep(entry=_VALUE)
     monkeypatch.setenv("GIT_COMMITTER_DATE", "2020-01-01T00:00:00Z")

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan.files import FileLimits
+from factorywager.addons.scan.finding import ExclusionCount
+from factorywager.addons.scan.scan import ScanReport
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
-from factorywager.scan.files import FileLimits
-from factorywager.scan.finding import ExclusionCount
-from factorywager.scan.scan import ScanReport
 from harness.command_line import CommandLine
 from harness.reference import problems
 

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.scan.scan import ScanReport
 from factorywager.detection.tokens import TOKENS
 from factorywager.formats.classification import find_suspicion
-from factorywager.scan import unknown
-from factorywager.scan.scan import ScanReport
-from factorywager.scan.unknown import ASSIGNED
+from factorywager.matching import detector
+from factorywager.matching.detector import ASSIGNED
 from harness.planted.credentials import drawn
 
 Search = Callable[..., ScanReport]
@@ -37,12 +37,12 @@ def test_known_shapes_are_found_by_their_names(search: Search, tmp_path: Path) -
 
 
 def test_every_shape_fits_into_what_two_parts_of_a_file_share() -> None:
-    assert max(map(unknown._max_length, TOKENS)) * 2 <= unknown.SecretDetector.reach
+    assert max(map(detector._max_length, TOKENS)) * 2 <= detector.SecretDetector.reach
 
 
 @pytest.mark.long
 def test_the_engine_takes_every_shape(search: Search, tmp_path: Path) -> None:
-    from factorywager.scan.unknown import _to_engine_pattern
+    from factorywager.matching.detector import _to_engine_pattern
 
     for token in TOKENS:
         assert "(?" not in _to_engine_pattern(token).replace("(?:", "")

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from factorywager import MemoryStore, Ref, Secret
+from factorywager.addons.scan.scan import Scope, scan
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from factorywager.flow import blocking
 from factorywager.operations import Operations
-from factorywager.scan.scan import Scope, scan
 from harness.command_line import CommandLine
 from harness.forks import fork, status_of
 from harness.reference import problems

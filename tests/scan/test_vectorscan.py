@@ -12,9 +12,9 @@ import hyperscan
 import pytest
 
 from factorywager.errors import UnavailableError
-from factorywager.scan import vectorscan
-from factorywager.scan.unknown import SecretDetector
-from factorywager.scan.vectorscan import compile_patterns
+from factorywager.matching import vectorscan
+from factorywager.matching.detector import SecretDetector
+from factorywager.matching.vectorscan import compile_patterns
 from harness.command_line import CommandLine
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"

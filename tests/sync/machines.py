@@ -10,21 +10,21 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from factorywager.addons.sync.base import SyncBase
+from factorywager.addons.sync.execution import ChangePlan, SyncOutcome
+from factorywager.addons.sync.history import SyncHistory
+from factorywager.addons.sync.merging import SyncAction, SyncConsent
+from factorywager.addons.sync.remote import SyncRemote
+from factorywager.addons.sync.side import SyncSide
+from factorywager.addons.sync.syncer import Syncer
 from factorywager.blocking import Secrets
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.ledger import JournalWriter
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
+from factorywager.records.writer import JournalWriter
 from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.base import SyncBase
-from factorywager.sync.course import SyncHistory
-from factorywager.sync.execution import ChangePlan, SyncOutcome
-from factorywager.sync.merging import SyncAction, SyncConsent
-from factorywager.sync.pairing import SyncRemote
-from factorywager.sync.side import SyncSide
-from factorywager.sync.syncs import Syncer
 from harness.forks import fork, status_of
 
 SERVICE = "com.example.shop"

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncConsent
+from factorywager.addons.sync.side import SideState, SyncSide
 from factorywager.errors import NotFoundError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import SyncConsent
-from factorywager.sync.side import SideState, SyncSide
 from harness.openbao import Development
 from harness.repeats import often
 

@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.entries.purging import purge
+from factorywager.addons.sync.merging import SyncConsent
+from factorywager.addons.sync.side import SideState, SyncSide
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import SyncConsent
-from factorywager.sync.side import SideState, SyncSide
 
 from .machines import ALL, SERVICE, Machine, fill, held
 

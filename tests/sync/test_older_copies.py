@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncAction, SyncConsent
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import SyncAction, SyncConsent
 from harness import team
 from harness.backups import KEY
 from harness.command_line import CommandLine, Done

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncConsent
 from factorywager.flow import Deadline, blocking
 from factorywager.model import Secret
 from factorywager.stores.abilities import ReadsMany, Revises
@@ -23,7 +24,6 @@ from factorywager.stores.onepassword.store import OnePasswordStore
 from factorywager.stores.store import Store, Terms
 from factorywager.stores.team.store import TeamStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import SyncConsent
 from harness import azure, doppler, google, infisical, onepassword
 from harness.aws import Moto
 from harness.kube_apiserver import ApiServer, Namespace

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.addons.sync.remote import SyncRemote, select_remote
 from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.stores.registry import open_named
-from factorywager.sync.pairing import SyncRemote, select_remote
 
 
 @pytest.mark.parametrize(

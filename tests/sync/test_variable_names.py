@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncedState
+from factorywager.addons.sync.side import SideNames
+from factorywager.addons.sync.spellings import ProjectNames, pair_spellings
 from factorywager.blocking import Secrets, Sync
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
-from factorywager.sync.merging import SyncedState
-from factorywager.sync.side import SideNames
-from factorywager.sync.spellings import ProjectNames, pair_spellings
 from harness.command_line import CommandLine
 
 from .test_stores import Place, _aws, _azure, _doppler, _google, _infisical, _parameters

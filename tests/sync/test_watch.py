@@ -9,10 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from factorywager.addons.sync.commands import watch as sync_watch
 from factorywager.errors import ArgumentValueError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.sync.commands import watch as sync_watch
 from harness import team
 from harness.command_line import CommandLine
 from harness.process import Process, eventually

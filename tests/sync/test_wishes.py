@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.sync.merging import SyncConsent
+from factorywager.addons.sync.side import SideState, SyncSide
 from factorywager.errors import AccessDeniedError
 from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.vault.store import VaultStore
-from factorywager.sync.merging import SyncConsent
-from factorywager.sync.side import SideState, SyncSide
 from harness import team
 from harness.command_line import CommandLine
 from harness.openbao import Development

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from backup.workshop import Computer
+from factorywager.addons.sync.merging import SyncConsent
 from factorywager.blocking import Secrets
 from factorywager.errors import ConflictError, CorruptError, UnavailableError
 from factorywager.flow.blocking import run
@@ -17,10 +18,9 @@ from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.store import Options
-from factorywager.stores.team import place
+from factorywager.stores.team import storage
 from factorywager.stores.team.opened import OpenTeam
 from factorywager.stores.team.store import TeamStore
-from factorywager.sync.merging import SyncConsent
 from migration.workshop import Workshop
 from sync.machines import SERVICE, Machine, fill, held
 
@@ -46,7 +46,7 @@ def machine(team: TeamStore, tmp_path: Path) -> Machine:
 def count(monkeypatch: pytest.MonkeyPatch) -> Count:
     """Counts the steps of an action that take longer in a larger file."""
     calls: Counter[str] = Counter()
-    for owner, name in ((place, "read"), (place, "replace"), (OpenTeam, "damage")):
+    for owner, name in ((storage, "read"), (storage, "replace"), (OpenTeam, "damage")):
         real = getattr(owner, name)
         monkeypatch.setattr(owner, name, lambda *args, name=name, real=real: calls.update([name]) or real(*args))
 
@@ -117,7 +117,7 @@ def test_a_failed_write_reports_nothing_as_synced(
 
     fill(machine.store, {"a": "1", "b": "1"})
     with monkeypatch.context() as broken:
-        broken.setattr(place, "replace", fail)
+        broken.setattr(storage, "replace", fail)
         outcome = machine.apply()
     assert (outcome.done, held(team)) == ([], {})
     assert outcome.failed.keys() == {"a", "b"} if kind is ConflictError else isinstance(outcome.failure, kind)

@@ -27,7 +27,7 @@ from factorywager.errors import (
 from factorywager.stores.team.file import FILE, decode_team_file
 from factorywager.stores.team.opened import OpenTeam
 from factorywager.stores.team.store import TeamStore
-from factorywager.transports.files.exchange import FileDraft
+from factorywager.system.files.exchange import FileDraft
 from harness import team
 from harness.command_line import CommandLine
 

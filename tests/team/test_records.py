@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.blocking import Secrets
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
-from factorywager.rotation import drivers
-from factorywager.rotation.rotations import Rotations, RotationTask
 from factorywager.stores.team.file import FILE
 
 from .conftest import Member

@@ -14,18 +14,18 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 from textual import events
 from textual.pilot import Pilot
 
+from factorywager.addons.ui import command_runner
+from factorywager.addons.ui.actions import ACTIONS, ActionContext, KeyAction, list_forwarded_options
+from factorywager.addons.ui.app import OverviewApp
+from factorywager.addons.ui.child_command import ChildCommand
+from factorywager.addons.ui.command_runner import parse_command, prints_values
+from factorywager.addons.ui.commands.ui import Options
+from factorywager.addons.ui.panel import PanelInput
+from factorywager.addons.ui.value import ValueView
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import load_command
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Ref
-from factorywager.ui import commanding
-from factorywager.ui.actions import ACTIONS, ActionContext, KeyAction, list_forwarded_options
-from factorywager.ui.app import OverviewApp
-from factorywager.ui.commanding import parse_command, prints_values
-from factorywager.ui.commands.ui import Options
-from factorywager.ui.panel import PanelInput
-from factorywager.ui.running import ChildCommand
-from factorywager.ui.value import ValueView
 from harness.command_line import CommandLine
 from harness.made_up import SHOP, overview
 from harness.screen import driven, screen, text_of, until
@@ -60,7 +60,7 @@ def test_a_key_runs_what_it_shows(action: KeyAction, monkeypatch: pytest.MonkeyP
             self.out += b'{"found": []}'
             return 0
 
-    monkeypatch.setattr(commanding, "ChildCommand", Recorder)
+    monkeypatch.setattr(command_runner, "ChildCommand", Recorder)
     app = screen()
     app.run_in_terminal = lambda words: ran.append((words, b""))  # type: ignore[method-assign]
     app.source.run_command = lambda words: (

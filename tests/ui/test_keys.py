@@ -10,15 +10,15 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 
 from textual.pilot import Pilot
 
-from factorywager.health.attention import AttentionItem, AttentionReason
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.ui.actions import ACTIONS, split_fix
+from factorywager.addons.ui.app import OverviewApp
+from factorywager.addons.ui.child_command import ChildCommand
+from factorywager.addons.ui.keys import Help
+from factorywager.addons.ui.panel import CommandPanel
+from factorywager.addons.ui.rows import ListRow, build_entry_rows, build_service_rows
 from factorywager.model import Info, Ref
-from factorywager.overview.overview import Overview
-from factorywager.ui.actions import ACTIONS, split_fix
-from factorywager.ui.app import OverviewApp
-from factorywager.ui.keys import Help
-from factorywager.ui.panel import CommandPanel
-from factorywager.ui.rows import ListRow, build_entry_rows, build_service_rows
-from factorywager.ui.running import ChildCommand
 from harness.made_up import NOW, SHOP, overview
 from harness.screen import driven, screen, text_of, until
 

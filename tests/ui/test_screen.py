@@ -13,18 +13,18 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 from textual import events
 from textual.pilot import Pilot
 
+from factorywager.addons.ui.app import OverviewApp
+from factorywager.addons.ui.child_command import ChildCommand
+from factorywager.addons.ui.commands.ui import Options
+from factorywager.addons.ui.lists import RowList
+from factorywager.addons.ui.panel import PanelInput
+from factorywager.addons.ui.panes import render_summary
+from factorywager.addons.ui.source import OverviewSource
+from factorywager.addons.ui.value import ValueView
 from factorywager.blocking import Secrets
 from factorywager.errors import LockedError
 from factorywager.model import Info, Ref
 from factorywager.testing import FakeSecretService
-from factorywager.ui.app import OverviewApp
-from factorywager.ui.commands.ui import Options
-from factorywager.ui.lists import RowList
-from factorywager.ui.panel import PanelInput
-from factorywager.ui.panes import render_summary
-from factorywager.ui.running import ChildCommand
-from factorywager.ui.source import OverviewSource
-from factorywager.ui.value import ValueView
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 from harness.screen import VALUE, driven, screen, text_of, until

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from factorywager.chain import cache as module
 from factorywager.flow import Flow, asynchronous, blocking
+from factorywager.middleware import cache as module
 from harness.caller import Caller
 from harness.full_store import FullStore
 from harness.watched import Clock, Watched
 
 if TYPE_CHECKING:  # certificates and HTTP take 80 ms to import, which the other tests here need not wait for
-    from factorywager.transports.http import HttpClient, HttpRequest, HttpResponse
+    from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
     from harness.web_server import Script, WebServer
 
 DRIVERS: list[Callable[[Flow[Any]], Any]] = [blocking.run, lambda flow: asyncio.run(asynchronous.run(flow))]
@@ -74,7 +74,7 @@ def serve() -> Iterator[Callable[..., WebServer]]:
 
 @pytest.fixture
 def client() -> Iterator[HttpClient]:
-    from factorywager.transports.http import HttpClient
+    from factorywager.system.http import HttpClient
 
     client = HttpClient()
     yield client

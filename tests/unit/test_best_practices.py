@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from factorywager.chain.best_practices import list_violations
+from factorywager.middleware.best_practices import list_violations
 from factorywager.model import Ref, Secret
 
 

@@ -10,11 +10,11 @@ from types import ModuleType
 
 import pytest
 
+from factorywager.addons.rotation import drivers
 from factorywager.errors import PlatformError
 from factorywager.formats import registry as formats
-from factorywager.rotation import drivers
 from factorywager.stores import provider as stores
-from factorywager.transports.processes import python_argv
+from factorywager.system.processes import python_argv
 
 _NAMED = [
     (stores, {each._store.partition(":")[0] for each in stores.BUILT_IN if isinstance(each._store, str)}),

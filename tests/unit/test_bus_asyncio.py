@@ -11,9 +11,9 @@ from jeepney.wrappers import new_method_return
 
 from factorywager.errors import UnavailableError
 from factorywager.flow import Deadline
-from factorywager.transports.bus.asynchronous import AsyncBus
-from factorywager.transports.bus.wire import conversation as dbus
-from factorywager.transports.bus.wire.message import METHOD_RETURN
+from factorywager.system.bus.asynchronous import AsyncBus
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import METHOD_RETURN
 
 
 class Peer:

@@ -12,8 +12,8 @@ import pytest
 
 from factorywager.errors import UnavailableError
 from factorywager.flow import Deadline
-from factorywager.transports.bus.blocking import BlockingBus
-from factorywager.transports.bus.wire import conversation as dbus
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.wire import conversation as dbus
 from harness.bus import Bus
 from harness.forks import fork, status_of
 from harness.process import PATIENCE

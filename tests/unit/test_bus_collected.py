@@ -14,11 +14,11 @@ import pytest
 
 from factorywager.errors import UnavailableError
 from factorywager.flow import Deadline
-from factorywager.transports.bus.asynchronous import AsyncBus
-from factorywager.transports.bus.blocking import BlockingBus
-from factorywager.transports.bus.connection import Bus
-from factorywager.transports.bus.opening import open_bus_socket
-from factorywager.transports.bus.wire.conversation import hello
+from factorywager.system.bus.asynchronous import AsyncBus
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.connection import Bus
+from factorywager.system.bus.opening import open_bus_socket
+from factorywager.system.bus.wire.conversation import hello
 
 
 @pytest.fixture(autouse=True)

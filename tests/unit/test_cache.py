@@ -8,10 +8,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from factorywager import AsyncSecrets, Secrets
-from factorywager.chain import cache as module
-from factorywager.chain.cache import Cache
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError, ExpiredWarning
 from factorywager.flow import Work
+from factorywager.middleware import cache as module
+from factorywager.middleware.cache import Cache
 from factorywager.model import Ref
 from harness.caller import Caller
 from harness.watched import SERVICE, Clock, Watched

@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from factorywager import MemoryStore, Secrets
-from factorywager.chain.cache import Cache
 from factorywager.flow import Deadline, Work, blocking
+from factorywager.middleware.cache import Cache
 from factorywager.model import Ref, Secret
 from factorywager.stores.store import Terms
 from harness.caller import in_threads

@@ -13,7 +13,7 @@ from factorywager.errors import LockedError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.stores.chain import TriedStore, find_first
+from factorywager.stores.fallback import TriedStore, find_first
 from factorywager.stores.memory import MemoryStore
 
 REF = Ref("com.example.chain", "token")

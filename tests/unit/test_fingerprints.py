@@ -8,10 +8,10 @@ import pytest
 
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
-from factorywager.ledger import keys
-from factorywager.ledger.fingerprints import Fingerprints
 from factorywager.model import Secret
 from factorywager.operations import Operations
+from factorywager.records import keys
+from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.memory import MemoryStore
 
 

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from factorywager.errors import ConflictError, DeadlineError
-from factorywager.flow import Abandonable, Deadline, Flow, Lock, Pause, Work, asynchronous, blocking, late
+from factorywager.flow import Abandonable, Deadline, Flow, Lock, Pause, Work, abandoned_calls, asynchronous, blocking
 from factorywager.flow.wakeup import Wakeup
 from harness.caller import in_threads
 from harness.process import PATIENCE, eventually
@@ -411,13 +411,13 @@ def test_what_a_canceled_task_has_left_behind_ends_first() -> None:
         yield Work(lambda: begun.set() or answered.wait(PATIENCE), Deadline(PATIENCE))
 
     async def work() -> None:
-        late.get_abandoned_calls()
+        abandoned_calls.get_abandoned_calls()
         task = asyncio.ensure_future(asynchronous.run(wait()))  # in a context of its own, as those of `Gather`
         await asyncio.to_thread(begun.wait, PATIENCE)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
-        late.run_after_abandoned_calls(lambda: ended.append(True))
+        abandoned_calls.run_after_abandoned_calls(lambda: ended.append(True))
 
     asyncio.run(work())
     assert ended == []

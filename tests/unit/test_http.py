@@ -19,9 +19,9 @@ from factorywager.errors import (
     UnavailableError,
 )
 from factorywager.flow import Deadline, asynchronous, blocking
-from factorywager.transports import sockets
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.http import HttpClient, HttpRequest
+from factorywager.system import sockets
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.http import HttpClient, HttpRequest
 from harness.forks import fork, status_of
 from harness.process import eventually
 from harness.timing import GRACE, under

@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from factorywager.transports.http_message import (
+from factorywager.system.http_message import (
     EndedEarlyError,
     NotHttpError,
     ReceiveBuffer,

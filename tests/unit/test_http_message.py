@@ -8,7 +8,7 @@ import io
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.transports.http_message import ReceiveBuffer, ResponseHead
+from factorywager.system.http_message import ReceiveBuffer, ResponseHead
 
 _NAME = st.text("abzAZ09-_", min_size=1, max_size=8).map("X-{}".format)
 _VALUE = st.text("ab \t:;,=\x80é", max_size=12)

@@ -10,8 +10,8 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
 from factorywager.flow import blocking
-from factorywager.transports.http import HttpClient
-from factorywager.transports.http_network import find_proxy
+from factorywager.system.http import HttpClient
+from factorywager.system.http_network import find_proxy
 from harness.proxy import Proxy
 from harness.web_request import OK, flow, get, says
 from harness.web_server import Authority, WebServer
@@ -136,7 +136,7 @@ def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.Monk
     def refuse(*_: object) -> None:
         raise ConnectionRefusedError(111, "Connection refused")
 
-    monkeypatch.setattr("factorywager.transports.http_connection.dial", refuse)
+    monkeypatch.setattr("factorywager.system.http_connection.dial", refuse)
     with pytest.raises(UnavailableError) as caught:
         _read(HttpClient(), f"https://{HOST}/")
     assert "HTTPS_PROXY" in caught.value.hint

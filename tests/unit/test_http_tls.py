@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
 from factorywager.flow import blocking
-from factorywager.transports.http import HttpClient
+from factorywager.system.http import HttpClient
 from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
 from harness.web_server import Authority
 

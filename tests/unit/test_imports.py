@@ -60,12 +60,12 @@ DEAR = {
     "cryptography.hazmat.primitives.asymmetric",
 }
 ENGINE = {"apsw"}
-BUS = {"socket", "factorywager.stores.secret_service", "factorywager.transports.bus"}
+BUS = {"socket", "factorywager.stores.secret_service", "factorywager.system.bus"}
 VAULT = {"factorywager.stores.vault"}
 CRYPTO = {"cryptography"}
 COMMANDS = {"argparse", "gettext", "locale", "factorywager.cli"}
-CACHE = {"factorywager.chain.cache", "factorywager.model.arena"}
-FACADES = {"factorywager.aio", "factorywager.flow.asynchronous", "factorywager.transports.bus.asynchronous"}
+CACHE = {"factorywager.middleware.cache", "factorywager.model.arena"}
+FACADES = {"factorywager.aio", "factorywager.flow.asynchronous", "factorywager.system.bus.asynchronous"}
 
 
 def _imported(code: str, data: str = "made up", **env: str) -> set[str]:
@@ -154,20 +154,20 @@ READING = frozenset(
     {
         "cli", "cli.main", "cli.options", "cli.output", "cli.reader",
         "cli.registry", "cli.results", "cli.session",
-        "entries", "entries.commands", "errors",
+        "cli.secrets", "cli.secrets.commands", "errors",
         "flow", "flow.blocking", "flow.forks", "flow.lock",
         "flow.request",
         "model", "model.home", "model.locked", "model.named_tuple", "model.operation", "model.ref",
         "model.secret", "model.settings",
-        "chain", "chain.links", "chain.verbs",
-        "audit", "history", "operations",
+        "middleware", "middleware.stack", "middleware.verbs",
+        "middleware.audit", "middleware.history", "operations",
         "stores", "stores.choice", "stores.isolation", "stores.provider", "stores.registry", "stores.store",
     }
 )  # fmt: skip
 FOLLOWING = READING | {"model.reference", "operations.follow"}
 # What verbs other than `get` need, and whether a store has an ability.
-ENTRIES = READING | {"model.info", "chain.verbs.entries", "stores.abilities"}
-SPANS = {"cli.spans", "model.span"}
+ENTRIES = READING | {"model.info", "middleware.verbs.entries", "stores.abilities"}
+SPANS = {"cli.times", "model.duration"}
 WRITING = (
     ENTRIES
     | SPANS
@@ -176,41 +176,44 @@ WRITING = (
         "cli.terminal.secret_input",
         "model.storable",
         "model.utf8",
-        "chain.best_practices",
-        "chain.verbs.protecting",
-        "transports.files",
+        "middleware.best_practices",
+        "middleware.verbs.protecting",
+        "system.files",
     }
 )
 # Besides, an OS store may have a history.  Opening it takes as long as opening the vault: only replacing does.
-HISTORY = {"history.archived"}
+HISTORY = {"middleware.history.store"}
 # Whether the service is that of a project at hand, in which a secret has its variable's name too.
 LABELS = {
-    "entries.labels", "model.stored_format", "stores.spelling",
-    "project", "project.current", "project.folders", "project.location", "project.naming",
+    "cli.secrets.labels", "model.stored_format", "stores.spelling",
+    "project", "cli.project.current", "project.folder_services", "project.location", "cli.secrets.naming",
 }  # fmt: skip
 STORES = (
     "stores.secret_service",
     "flow.wakeup",
-    "flow.undivided",
+    "flow.fork_guard",
     "stores.vault",
     "stores.snapshots",
-    "transports",
+    "system",
 )
 
 KINDS = {
     "get": (["get", "--service", SERVICE, "token"], FOLLOWING),
     "get-token": (
         ["get-token", "--service", SERVICE],
-        FOLLOWING | {"entries.commands.get", "model.standard_names"},
+        FOLLOWING | {"cli.secrets.commands.get", "model.standard_names"},
     ),
     "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS),
     "store-token": (
         ["store-token", "--service", SERVICE],
-        WRITING | HISTORY | LABELS | {"entries.commands.set", "model.standard_names", "project.other_names"},
+        WRITING | HISTORY | LABELS | {"cli.secrets.commands.set", "model.standard_names", "project.legacy_names"},
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | LABELS | {"migration", "migration.reference_warnings", "backup", "backup.deletions"},
+        ENTRIES
+        | HISTORY
+        | LABELS
+        | {"migration", "migration.reference_warnings", "addons.backup", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],
@@ -219,18 +222,18 @@ KINDS = {
 }
 
 # A tool's question reads one entry, of a name that is known or has to be found.
-ANSWERING = ENTRIES - {"entries", "entries.commands"} | {
-    "chain.verbs.reading", "cli.terminal", "cli.terminal.secret_input", "model.several",
-    "tools", "tools.commands", "tools.commands.helper", "tools.helpers", "tools.helpers.lookup", "transports.files",
+ANSWERING = ENTRIES - {"cli.secrets", "cli.secrets.commands"} | {
+    "middleware.verbs.reading", "cli.terminal", "cli.terminal.secret_input", "model.partial_values",
+    "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper", "addons.integrations.helpers", "addons.integrations.helpers.lookup", "system.files",
 }  # fmt: skip
 
 # What `run` needs beyond a read, until it has become its command.
-RUNNING = READING - {"entries", "entries.commands"} | {
-    "chain.verbs.reading", "model.reference", "model.several",
-    "project", "project.current", "project.location", "project.sources", "project.sources.bulk",
-    "running", "running.commands", "running.commands.run", "running.environment", "running.preparation",
+RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
+    "middleware.verbs.reading", "model.reference", "model.partial_values",
+    "project", "cli.project.current", "project.location", "project.sources", "project.sources.bulk",
+    "running", "running.commands", "running.commands.run", "running.environment", "running.child_environment",
     "running.execution", "running.plan", "running.references", "running.resources",
-    "running.recording", "project.record", "model.digests", "model.wsl",
+    "running.recording", "project.delivery_record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",
@@ -290,7 +293,7 @@ def test_a_helper_imports_what_a_read_does_and_its_own_protocol(env: dict[str, s
         f"from factorywager.blocking import secrets; secrets.set('com.factorywager.helpers', {name!r}, 'x')", **env
     )
     imported = _imported(_command("helper", tool, *words.split()), data, **env)
-    asked = {f"tools.helpers.{name}" for name in ("question", tool)} | {"tools.registry"}
+    asked = {f"addons.integrations.helpers.{name}" for name in ("question", tool)} | {"addons.integrations.registry"}
     assert sorted(_own(imported) - ANSWERING) == sorted(asked)
     assert set(_among(imported, DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime"})) <= besides
 
@@ -299,7 +302,7 @@ def test_what_run_imports_before_it_is_its_command(env: dict[str, str]) -> None:
     code = "import os, sys\ndef stop(*_): raise SystemExit\nos.execve = stop\nfrom factorywager.cli.main import main\n"
     code += "try: main(['run', '--', 'true'])\nexcept SystemExit: pass"
     imported = _imported(code, REFERRING=f"fw://{SERVICE}/token", **env)
-    assert "factorywager.transports.launch" in imported
+    assert "factorywager.system.launch" in imported
     assert sorted(_own(imported) - RUNNING) == []
     unwanted = DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime", "tomllib", "signal"}
     assert _among(imported, unwanted) == []
@@ -320,7 +323,7 @@ def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) ->
     imported = _imported(there + hook, **env, **{name: value.strip("'")})
     assert "factorywager.project.hook_state" in imported
     unwanted = DEAR | BUS | ENGINE | VAULT | CRYPTO | CACHE | FACADES | LIBRARY | {"datetime", "tomllib"}
-    unwanted |= {"factorywager.operations", "factorywager.chain", "factorywager.stores.registry"}
+    unwanted |= {"factorywager.operations", "factorywager.middleware", "factorywager.stores.registry"}
     unwanted |= {"factorywager.running.exports.export"}
     assert _among(imported, unwanted) == []
 
@@ -329,7 +332,7 @@ def test_values_are_found_without_the_grammar_of_a_projects_file() -> None:
     """A manifest that was compiled before is read as it is."""
     code = "from factorywager.project import project, resolver"
     unwanted = {"tomllib", "json", "ctypes", "asyncio", "subprocess", "dataclasses", "inspect", "difflib", "hashlib"}
-    unwanted |= {"factorywager.transports.files.writing"}
+    unwanted |= {"factorywager.system.files.writing"}
     unwanted |= {
         f"factorywager.project.{name}" for name in ("manifest.grammar", "manifest.effective", "kinds.registry")
     }

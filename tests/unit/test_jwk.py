@@ -9,8 +9,8 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
+from factorywager.addons.rotation.key_pairs import new_signing_key, public_jwk, thumbprint
 from factorywager.errors import CorruptError
-from factorywager.rotation.key_pairs import new_signing_key, public_jwk, thumbprint
 from harness.parts import node_home
 
 # RFC 7638, section 3.1

@@ -13,9 +13,9 @@ import pytest
 
 from factorywager import AsyncSecrets
 from factorywager.blocking import Secrets
-from factorywager.chain.verbs import making
 from factorywager.errors import ArgumentTypeError, DeadlineError
 from factorywager.flow import Flow, Pause
+from factorywager.middleware.verbs import making
 from factorywager.model import Ref, Secret
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms

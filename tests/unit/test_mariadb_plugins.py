@@ -14,12 +14,12 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.databases.mariadb_plugins import PLUGINS
+from factorywager.addons.databases.mariadb_session import MariaDbSession
 from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
-from factorywager.rotation.wire.mariadb_plugins import PLUGINS
-from factorywager.rotation.wire.mariadb_session import MariaDbSession
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.process import PATIENCE
 from harness.web_server import Authority
 

@@ -16,7 +16,7 @@ from factorywager import AsyncSecrets, Event, MemoryStore, Ref, Secret, Secrets,
 from factorywager.api import database
 from factorywager.errors import ArgumentValueError, CorruptError, ExpiredWarning, NotFoundError, UnreadableWarning
 from factorywager.flow.blocking import run
-from factorywager.model.several import PartialValues
+from factorywager.model.partial_values import PartialValues
 from factorywager.testing.caller import Caller
 
 SERVICE = "com.example.text"

@@ -12,6 +12,7 @@ import pytest
 
 from factorywager import AsyncSecrets, Event, Secrets
 from factorywager.api.body import SecretsBody
+from factorywager.cli.vault.vault import VaultOperations
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentTypeError,
@@ -24,7 +25,6 @@ from factorywager.model import Ref
 from factorywager.model.operation import Verb
 from factorywager.operations import Operations
 from factorywager.testing import caller as kit
-from factorywager.vault_admin.vault import VaultOperations
 from harness.full_store import SERVICE, TOKEN, FullStore, Recorder, link
 
 # --- both facades ---------------------------------------------------------------------------------------

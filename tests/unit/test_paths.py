@@ -9,7 +9,7 @@ from jeepney.wrappers import DBusAddress, new_signal
 from factorywager.model import Ref
 from factorywager.stores.secret_service.paths import KnownPaths
 from factorywager.stores.secret_service.states import ITEM_TRANSITIONS, ItemEvent, ItemState
-from factorywager.transports.bus.wire.conversation import Router
+from factorywager.system.bus.wire.conversation import Router
 
 OWNER = ":1.1"
 A, B = Ref("com.example", "a"), Ref("com.example", "b")

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from factorywager.flow import Flow, asynchronous
-from factorywager.flow.pieces import Steps, run_in_slices
+from factorywager.flow.time_slices import Steps, run_in_slices
 
 
 class _Count:

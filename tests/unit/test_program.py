@@ -37,8 +37,8 @@ from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.translate import translate
+from factorywager.system.files import private
 from factorywager.testing import FakeSecretService
-from factorywager.transports.files import private
 
 SERVICE = "com.example.program"
 

@@ -13,9 +13,9 @@ from jeepney.low_level import Endianness, Header, HeaderFields, Message, Message
 
 from factorywager.errors import PlatformError
 from factorywager.stores.secret_service import messages as api
-from factorywager.transports.bus.wire import conversation as dbus
-from factorywager.transports.bus.wire.conversation import Router
-from factorywager.transports.bus.wire.received import MAX_MESSAGE_SIZE, IncomingMessage, MessageFramer
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.conversation import Router
+from factorywager.system.bus.wire.received import MAX_MESSAGE_SIZE, IncomingMessage, MessageFramer
 from harness.repeats import often
 
 SIGNATURE = "a{o(oayays)}"

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.diagnostics import doctor
 from factorywager.blocking import Secrets
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, LockedError, UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.health import doctor
 from factorywager.model import Ref, Secret
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations

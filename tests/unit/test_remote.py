@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from factorywager.flow import Deadline, Flow, Work, asynchronous, late
+from factorywager.flow import Deadline, Flow, Work, abandoned_calls, asynchronous
 from factorywager.stores.remote import map_names
 from factorywager.stores.store import Terms
 
@@ -45,14 +45,14 @@ def test_a_canceled_task_asks_for_nothing_more() -> None:
             yield Work(lambda: goes_on.wait(AMPLE), terms().deadline)
 
     async def main() -> None:
-        late.get_abandoned_calls()
+        abandoned_calls.get_abandoned_calls()
         task = asyncio.create_task(asynchronous.run(map_names(NAMES, one, terms(), reads=True)))
         await asyncio.to_thread(waits.wait)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
         goes_on.set()
-        late.run_after_abandoned_calls(ended.set)
+        abandoned_calls.run_after_abandoned_calls(ended.set)
         await asyncio.to_thread(ended.wait)
 
     asyncio.run(main())

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.addons.databases.postgresql import messages
+from factorywager.addons.databases.postgresql.proof import PasswordProof
 from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, PlatformError
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
-from factorywager.transports.postgresql import messages
-from factorywager.transports.postgresql.proof import PasswordProof
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 
 SALT = b"W22ZaJ0SNY7soEsUEjb6gQ=="
 

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from factorywager.addons.diagnostics import doctor
 from factorywager.blocking import Secrets
 from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
-from factorywager.health import doctor
 from factorywager.model import standard_names
 from factorywager.model.settings import (
     HOME,

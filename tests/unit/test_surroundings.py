@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.stores.surroundings import match_host_environments
+from factorywager.stores.host_environment import match_host_environments
 
 _GRANTED = "[Session Bus Policy]\norg.freedesktop.secrets=talk\n"
 _WSL2 = "5.15.167.4-microsoft-standard-WSL2\n"

@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 
 from factorywager.flow import Deadline
-from factorywager.transports.files.descriptor import read_now
-from factorywager.transports.files.threaded_reader import ThreadedReader
+from factorywager.system.files.descriptor import read_now
+from factorywager.system.files.threaded_reader import ThreadedReader
 
 
 def test_data_after_a_timeout_arrives_whole_even_in_a_smaller_buffer() -> None:

@@ -7,9 +7,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from factorywager.errors import ArgumentValueError
-from factorywager.matching.accesses import find_logins
-from factorywager.transports.database_tls.options import read_tls_policy
-from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.matching.logins import find_logins
+from factorywager.system.database_tls.options import read_tls_policy
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 
 
 def read_policy(url: str, **environment: str) -> TlsPolicy:

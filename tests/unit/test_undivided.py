@@ -12,11 +12,11 @@ import pytest
 from factorywager.errors import ConflictError, UnavailableError
 from factorywager.flow import Deadline, Inside, Lock
 from factorywager.flow.blocking import run
-from factorywager.flow.undivided import ForkGuard, fork_guard
+from factorywager.flow.fork_guard import ForkGuard, fork_guard
 from factorywager.model import Ref, Secret
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
-from factorywager.transports.files import lock
+from factorywager.system.files import lock
 from harness.child import run_python
 from harness.forks import fork, status_of
 from harness.process import eventually
@@ -114,7 +114,7 @@ def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) ->
         import sys; sys.path.insert(0, {str(tmp_path)!r})
         import builtins, os, signal, threading
         import factorywager.flow
-        from factorywager.flow.undivided import fork_guard
+        from factorywager.flow.fork_guard import fork_guard
         sys.modules.pop("zoneinfo", None)
         builtins.begun, builtins.go_on = threading.Event(), threading.Event()
         def work(): import zoneinfo
@@ -187,7 +187,7 @@ def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path
 
 
 def test_a_stretch_that_does_not_end_delays_a_fork_for_a_while_only(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.flow.undivided._FORK_TIMEOUT", 0.01)
+    monkeypatch.setattr("factorywager.flow.fork_guard._FORK_TIMEOUT", 0.01)
     own = ForkGuard()
     inside, leave = threading.Event(), threading.Event()
 
@@ -213,7 +213,7 @@ def test_a_stretch_that_does_not_end_delays_a_fork_for_a_while_only(monkeypatch:
 
 
 def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.flow.undivided._FORK_TIMEOUT", 0.01)
+    monkeypatch.setattr("factorywager.flow.fork_guard._FORK_TIMEOUT", 0.01)
     own = ForkGuard()
     own._forkers[-1] = True  # another thread's, which never takes it away
     assert not own.try_enter()
@@ -232,7 +232,7 @@ def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
         # not `os.kill`, which looks for signals at once
         interrupt = functools.partial(ctypes.CDLL(None).kill, os.getpid(), int(signal.SIGINT))
         os.register_at_fork(before=interrupt)
-        from factorywager.flow.undivided import fork_guard
+        from factorywager.flow.fork_guard import fork_guard
         child = os.fork()
         if child == 0:
             os._exit(0)

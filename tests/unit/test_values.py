@@ -14,9 +14,9 @@ from jeepney.low_level import Endianness, Header, HeaderFields, Message, Message
 from jeepney.wrappers import DBusAddress, new_method_call
 
 from factorywager.errors import PlatformError
-from factorywager.transports.bus.wire import message as values
-from factorywager.transports.bus.wire.conversation import MAX_QUEUED_BYTES, MAX_QUEUED_SIGNALS, Router
-from factorywager.transports.bus.wire.message import (
+from factorywager.system.bus.wire import message as values
+from factorywager.system.bus.wire.conversation import MAX_QUEUED_BYTES, MAX_QUEUED_SIGNALS, Router
+from factorywager.system.bus.wire.message import (
     MAX_BODY_SIZE,
     MAX_DEPTH,
     MAX_VALUES,
@@ -24,7 +24,7 @@ from factorywager.transports.bus.wire.message import (
     marshal_paths,
     parse_type_signature,
 )
-from factorywager.transports.bus.wire.received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
+from factorywager.system.bus.wire.received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
 from harness.repeats import often
 
 MEBIBYTE = 1 << 20

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports.files.writing import write_atomically
+from factorywager.system.files.writing import write_atomically
 
 
 def test_a_bare_name_is_of_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.project.needs.env_reads.env_read import is_ambient_variable
 from factorywager.project.needs.env_reads.languages import find_reader
-from factorywager.project.needs.env_reads.use import is_ambient_variable
 from harness.command_line import CommandLine
 from harness.parts import require
 

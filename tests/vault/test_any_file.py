@@ -15,13 +15,13 @@ from pathlib import Path
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.history.archive import HistoryArchive
-from factorywager.ledger.sealed import KeyStore
+from factorywager.middleware.history.archive import HistoryArchive
+from factorywager.middleware.offline.copies import OfflineCache
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
-from factorywager.offline.copies import OfflineCache
 from factorywager.operations import Operations
-from factorywager.transports.keyctl import keyctl
+from factorywager.records.vaults import KeyStore
+from factorywager.system.keyctl import keyctl
 from harness.command_line import CommandLine
 from harness.default_store import remember_vault
 from harness.repeats import often

@@ -327,7 +327,7 @@ def test_a_kill_between_two_calls_leaves_no_key_that_stays(
 import os, signal
 from factorywager.stores.vault.wire import decode_header, random_key
 from factorywager.stores.vault import kernel_keyring as kernel
-from factorywager.transports import keyctl
+from factorywager.system import keyctl
 real, left = keyctl._call, {calls}
 def call(*arguments):
     global left

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import pytest
 
 import factorywager.stores.vault as package
-import factorywager.transports.files as files
+import factorywager.system.files as files
 from factorywager.model import Ref
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.vault.wire import Mode

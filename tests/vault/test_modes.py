@@ -28,7 +28,7 @@ from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Options
 from factorywager.stores.vault import kernel_keyring
 from factorywager.stores.vault.wire import Mode
-from factorywager.transports import keyctl
+from factorywager.system import keyctl
 from harness.process import eventually
 from vault.workshop import SERVICE, VaultStore, admin, ask, key_file, problems, put, read, run, terms
 

@@ -16,6 +16,7 @@ from pathlib import Path
 import apsw
 import pytest
 
+from factorywager.cli.vault.vault import VaultOperations
 from factorywager.errors import (
     ArgumentValueError,
     AuthenticationError,
@@ -24,12 +25,12 @@ from factorywager.errors import (
     FactoryWagerError,
 )
 from factorywager.flow import Deadline, asynchronous
-from factorywager.ledger.sealed import KeyStore, RecordVault
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.model.locked import LockedBuffer
 from factorywager.model.ref import VAULT
 from factorywager.operations import Operations
+from factorywager.records.vaults import KeyStore, RecordVault
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from factorywager.stores.vault import generations, kernel_keyring
@@ -42,7 +43,6 @@ from factorywager.stores.vault.wire import (
     stretch,
     unwrap,
 )
-from factorywager.vault_admin.vault import VaultOperations
 from harness.command_line import CommandLine
 from vault.workshop import SERVICE, VaultStore, admin, ask, database, key_file, problems, put, read, run, terms
 

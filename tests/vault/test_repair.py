@@ -12,7 +12,7 @@ import pytest
 import factorywager.stores.vault as package
 from factorywager.errors import CorruptError, DeadlineError
 from factorywager.model import Ref, Secret
-from factorywager.model.several import PartialValues
+from factorywager.model.partial_values import PartialValues
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import PLAIN
 from factorywager.stores.vault.pages import PAGE_SIZE

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import AccessDeniedError
-from factorywager.transports.files.private import create_private, read_private
+from factorywager.system.files.private import create_private, read_private
 
 _READ, _NO_SHARING, _OPEN_EXISTING = 0x80000000, 0, 3  # CreateFileW
 

@@ -124,7 +124,7 @@ def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop)
     del shop.env["SSL_CERT_FILE"]
     code = (
         "import ssl\n"
-        "from factorywager.broker.environment import collect_ca_bundle\n"
+        "from factorywager.addons.broker.environment import collect_ca_bundle\n"
         "bundle = open(os.environ['NODE_EXTRA_CA_CERTS']).read()\n"
         f"say(get(f'{{API}}/user'), {ssl.DER_cert_to_PEM_cert(company)!r} in bundle, 'KEY-' in bundle)\n"
         "assert authorities({}).paths == []\n"  # Wine's drive Z: has /etc/ssl
@@ -192,7 +192,7 @@ def test_a_database_url_leads_to_postgresql_through_the_broker(shop: WindowsShop
     app, postgres = Login("app", "made-up-app-4Xd7"), Postgres()
     code = (
         "import socket, urllib.parse\n"
-        "from factorywager.transports.postgresql import messages\n"
+        "from factorywager.addons.databases.postgresql import messages\n"
         "url = urllib.parse.urlsplit(os.environ['DATABASE_URL'])\n"
         "def sized(body): return (len(body) + 4).to_bytes(4, 'big') + body\n"
         "with socket.create_connection((url.hostname, url.port), 60) as client:\n"

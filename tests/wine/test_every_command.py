@@ -119,7 +119,7 @@ def test_a_pack_without_an_index_is_searched(wine: Wine, tmp_path: Path) -> None
         "from factorywager.flow.blocking import run\n"
         "from factorywager.model import Ref, Secret\n"
         "from factorywager.operations import Operations\n"
-        "from factorywager.scan import repository, scan\n"
+        "from factorywager.addons.scan import repository, scan\n"
         "from factorywager.stores.memory import MemoryStore\n"
         "operations = Operations(MemoryStore(), timeout=60)\n"
         "run(operations.set(Ref('com.example.pack', 'entry'), Secret(sys.argv[2])))\n"
@@ -172,7 +172,7 @@ def test_a_pipe_is_read_to_its_end_and_not_waited_for_without_end(wine: Wine) ->
     code = (
         "import subprocess, sys\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.files.descriptor import read_into\n"
+        "from factorywager.system.files.descriptor import read_into\n"
         "say = 'import sys; sys.stdout.buffer.write(bytes(range(256)) * 4096); sys.stdout.flush(); sys.stdin.read()'\n"
         "child = subprocess.Popen([sys.executable, '-c', say], stdin=subprocess.PIPE, stdout=subprocess.PIPE)\n"
         "into, got = memoryview(bytearray(4 << 20)), b''\n"

@@ -31,7 +31,7 @@ def test_an_argument_is_no_command(wine: Wine, place: Path) -> None:
     code = (
         "import os, sys\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.processes import Command, RunProcess, find_program\n"
+        "from factorywager.system.processes import Command, RunProcess, find_program\n"
         "environment = {'PATH': sys.argv[1]}\n"
         "command = Command([find_program('bw', environment), *sys.argv[2:]], environment, sys.argv[1])\n"
         "sys.stdout.buffer.write(RunProcess(command, Deadline(60)).perform().output)\n"
@@ -46,8 +46,8 @@ def test_the_program_of_a_batch_file_ends_with_it(wine: Wine, place: Path) -> No
         "import ctypes, os, sys\n"
         "from factorywager.errors import DeadlineError\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.child import ChildProcess\n"
-        "from factorywager.transports.processes import Command\n"
+        "from factorywager.system.child import ChildProcess\n"
+        "from factorywager.system.processes import Command\n"
         "kernel = ctypes.windll.kernel32\n"
         "kernel.OpenProcess.restype = ctypes.c_void_p\n"
         "with ChildProcess(Command([sys.argv[1]], os.environ)) as child:\n"
@@ -66,7 +66,7 @@ def test_a_program_has_not_our_console(wine: Wine, place: Path) -> None:
     (place / "outer.py").write_text(
         "import os, sys\n"
         "from factorywager.flow import Deadline\n"
-        "from factorywager.transports.processes import Command, RunProcess\n"
+        "from factorywager.system.processes import Command, RunProcess\n"
         "RunProcess(Command([sys.argv[1]], os.environ), Deadline(60)).perform()\n"
         "print('done')\n"
     )

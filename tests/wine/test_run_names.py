@@ -58,7 +58,7 @@ def test_helper_programs_inherit_the_case(project: WindowsProject) -> None:
     code = (
         "from factorywager.flow import Deadline\n"
         "from factorywager.flow.blocking import run\n"
-        "from factorywager.transports.programs import ProjectCommandRunner\n"
+        "from factorywager.system.programs import ProjectCommandRunner\n"
         "print(run(ProjectCommandRunner(os.getcwd(), os.environ, lambda: True).printed(sys.argv[1:], "
         "Deadline(90))).decode())"
     )

@@ -17,7 +17,7 @@ from ..model.named_tuple import NamedTuple
 from ..model.ref import HAS_NUL, NOT_UTF8, validate_name
 
 if TYPE_CHECKING:
-    from ..chain.observers import Observer
+    from ..middleware.observers import Observer
 
 
 class _Missing:

@@ -42,12 +42,12 @@ if TYPE_CHECKING:
     from datetime import datetime
     from typing import Self
 
-    from ..chain.cache import Cache
-    from ..chain.cached import WrapCachedValue
-    from ..chain.observers import Observer
+    from ..middleware.cache import Cache
+    from ..middleware.caching import WrapCachedValue
+    from ..middleware.observers import Observer
+    from ..middleware.offline import OfflineMiddleware
     from ..model import Info, Version
-    from ..model.several import PartialValues
-    from ..offline import OfflineMiddleware
+    from ..model.partial_values import PartialValues
     from ..stores.abilities import Watch
 
 Text = str | Secret
@@ -141,7 +141,7 @@ class SecretsBody:
 
         Both are replaced on the instance, so that an object without a cache does not pay for the check.
         """
-        from ..chain.cached import make_cached_get, make_cached_get_many
+        from ..middleware.caching import make_cached_get, make_cached_get_many
 
         facade: Any = self
         give = self._serve_through_middleware if self._operations.every_read else self._at_once
@@ -368,13 +368,13 @@ def make_offline_cache(seconds: float | None = None) -> OfflineMiddleware | None
     """Return the encrypted offline cache with this lifetime, or ``None`` if it is off. Defaults to the settings."""
     if seconds is None and (seconds := Settings.current().offline) is None:
         return None
-    from ..offline import OfflineMiddleware
+    from ..middleware.offline import OfflineMiddleware
 
     return OfflineMiddleware(read_seconds("offline", seconds))
 
 
 def _make_cache(seconds: float) -> Cache:
-    from ..chain.cache import Cache
+    from ..middleware.cache import Cache
 
     return Cache(read_seconds("cache", seconds))
 
@@ -399,7 +399,7 @@ def reveal_value(operations: Operations, ref: Ref, flow: Flow[Secret]) -> Flow[s
 
 
 def reveal_many(operations: Operations, service: str, flow: Flow[PartialValues[Secret]]) -> Flow[PartialValues[str]]:
-    from ..model.several import PartialValues
+    from ..model.partial_values import PartialValues
 
     found = yield from flow
     texts: PartialValues[str] = PartialValues(unreadable=found.unreadable)

@@ -60,9 +60,9 @@ class ManagerBody(BoundBody):
         """Store a secret in this manager's service. An empty value deletes the secret."""
         call = read_set(self._service, name, value, "enterprise", False)
         if self._has_legacy_fallback:
-            from . import earlier
+            from . import legacy
 
-            return earlier.store(self._secrets.operations, call.ref, call.value)
+            return legacy.store(self._secrets.operations, call.ref, call.value)
         return self._secrets.operations.set(call.ref, call.value)
 
     @verb
@@ -80,9 +80,9 @@ class ManagerBody(BoundBody):
         operations = self._secrets.operations.texts
         value = yield from reveal_optional(operations, ref, operations.get(ref))
         if value is None and self._has_legacy_fallback:
-            from . import earlier
+            from . import legacy
 
-            return (yield from earlier.get(operations, ref))
+            return (yield from legacy.get(operations, ref))
         if value is None and self._has_project_fallback:
             from . import in_project
 
@@ -221,9 +221,9 @@ class ConfigBody(BoundBody):
             if (error.service, error.name) != ref:  # a reference leads nowhere
                 raise
             missing = error
-        from . import earlier
+        from . import legacy
 
-        found = yield from earlier.get(self._secrets.operations.texts, ref, follows=True)
+        found = yield from legacy.get(self._secrets.operations.texts, ref, follows=True)
         if found is None:
             raise missing
         return found

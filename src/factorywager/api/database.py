@@ -179,7 +179,7 @@ def _find_names_in_use(operations: Operations, service: str, found: Container[st
     names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
     twice = {other: name for name, other in pairs.items() if name in found and other in found}
     if twice:
-        from ..project.other_names import find_names_in_use
+        from ..project.legacy_names import find_names_in_use
 
         latest = yield from find_names_in_use(operations, service, twice)
         names |= {name: other for other, name in twice.items() if latest.get(other) == other}

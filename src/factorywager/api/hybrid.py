@@ -11,11 +11,11 @@ from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ..flow import Flow
 from ..flow.blocking import scrub_error
 from ..model import Ref, Secret
+from ..model.partial_values import PartialValues
 from ..model.ref import format_ref_arguments
-from ..model.several import PartialValues
 from ..operations import Operations
 from ..operations.follow import follow
-from ..stores.chain import TriedStore, find_first
+from ..stores.fallback import TriedStore, find_first
 
 T = TypeVar("T")
 
@@ -71,7 +71,7 @@ def find_in_store_or_env(
     found = yield from find_first(lookups, lambda look: look(), lambda error: not error.is_protected, tried)
     failure = next((each.failure for each in tried if each.failure is not None), None)
     if len(tried) > 1 and failure is None:
-        from ..project.other_names import find_stored_spelling
+        from ..project.legacy_names import find_stored_spelling
 
         other = yield from find_stored_spelling(operations, ref)
         if other != ref:

@@ -18,9 +18,9 @@ from ..model import Ref
 from ..model.settings import Settings
 from ..operations import Operations
 from ..operations.follow import follow
-from ..project.folders import find_folder_service, list_declared_services
-from ..project.other_names import find_stored_spelling
-from .place import list_program_files, list_search_folders
+from ..project.folder_services import find_folder_service, list_declared_services
+from ..project.legacy_names import find_stored_spelling
+from .discovery import list_program_files, list_search_folders
 
 
 def get(operations: Operations, name: str) -> Flow[str | None]:

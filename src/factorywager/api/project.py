@@ -18,11 +18,11 @@ from ..model.settings import Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
 from ..project.delivery import check_declared, list_deliverable, select_deliverable
 from ..project.inheritance import record_values
-from ..project.manifest.delivered import get_required_newline
+from ..project.manifest.conversion import get_required_newline
 from ..project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ..project.resolver import Resolver
 from ..stores.registry import open_store_lazily
-from .place import discover_project, list_program_files
+from .discovery import discover_project, list_program_files
 
 if TYPE_CHECKING:
     from typing import TypedDict
@@ -350,7 +350,7 @@ def _find_already_set(
 def _update(environment: MutableMapping[str, str], variables: Mapping[str, str]) -> None:
     environment.update(variables)
     if sys.platform == "win32" and environment is os.environ:
-        from ..transports.windows_environment import keep_case
+        from ..system.windows_environment import keep_case
 
         keep_case(variables)
 
@@ -374,7 +374,7 @@ def _write_memory_file(name: str, mode: int, value: Secret) -> str:
     """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
     if sys.platform != "linux":
         raise NotImplementedError
-    from ..transports.libc import create_memory_file
+    from ..system.libc import create_memory_file
 
     descriptor = create_memory_file(name)
     with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:

@@ -17,9 +17,9 @@ from .configuration import BoundBody
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ..ledger.journal import Journal
-    from ..rotation.rotated import RotationRecord
-    from ..rotation.rotations import Rotations
+    from ..addons.rotation.record import RotationRecord
+    from ..addons.rotation.rotations import Rotations
+    from ..records.journal import Journal
 
 T = TypeVar("T")
 
@@ -82,7 +82,7 @@ class RotationBody(BoundBody):
             ConflictError: the previous rotation is unfinished, or the target rejected the new value. Nothing changed.
             StoreError: the rotation was interrupted. Call `resume` to continue it, or `undo` to reverse it.
         """
-        from ..rotation.rotations import RotationTask
+        from ..addons.rotation.rotations import RotationTask
 
         here = os.getcwd()
         task = RotationTask(self._ref(name), driver, options or {}, here, also, overlap, leaked)
@@ -146,8 +146,8 @@ class RotationBody(BoundBody):
 
     def _run_locked(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
         """Act under the lock of the store's rotations, and release it."""
-        from ..rotation.drivers import make
-        from ..rotation.rotations import Rotations
+        from ..addons.rotation.drivers import make
+        from ..addons.rotation.rotations import Rotations
 
         rotations = Rotations(self._secrets.operations, make, os.environ, int(time.time()), ask=ask)
         try:
@@ -169,7 +169,7 @@ class RotationBody(BoundBody):
 def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:
     from datetime import UTC, datetime
 
-    from ..rotation.rotated import describe_state
+    from ..addons.rotation.record import describe_state
 
     (rotated,) = journal.items
     state = describe_state(journal)

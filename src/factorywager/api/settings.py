@@ -257,7 +257,7 @@ _SCALAR_KINDS: Mapping[str, str] = {"int": "int", "float": "float", "bool": "boo
 
 def to_python_value(outcome: ValueOutcome, text: str) -> Any:
     """The value as its declaration's type has it in Python; it is valid already."""
-    from ..project.manifest.delivered import convert_to_python as converted
+    from ..project.manifest.conversion import convert_to_python as converted
 
     return converted(outcome.declaration, text)
 

@@ -17,8 +17,8 @@ from .configuration import BoundBody
 if TYPE_CHECKING:
     from typing import Unpack
 
-    from ..sync.merging import EntryChange, SyncConsent
-    from ..sync.syncs import Syncer
+    from ..addons.sync.merging import EntryChange, SyncConsent
+    from ..addons.sync.syncer import Syncer
     from .forms import Allowed
 
 T = TypeVar("T")
@@ -151,9 +151,9 @@ class SyncBody(BoundBody):
         return self._run(act)
 
     def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
-        from ..sync.pairing import SyncRemote
-        from ..sync.spellings import ProjectNames
-        from ..sync.syncs import Syncer
+        from ..addons.sync.remote import SyncRemote
+        from ..addons.sync.spellings import ProjectNames
+        from ..addons.sync.syncer import Syncer
 
         ours, theirs = self._secrets.operations, self._other.operations
         remote = SyncRemote("", self._owner, theirs.name, self._service, self._remote_service, self._prefix)
@@ -167,7 +167,7 @@ class SyncBody(BoundBody):
 
 
 def _build_consent(allowed: Allowed) -> SyncConsent:
-    from ..sync.merging import SyncConsent
+    from ..addons.sync.merging import SyncConsent
 
     unknown = allowed.keys() - set(SyncConsent._fields)
     if unknown:

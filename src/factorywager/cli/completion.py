@@ -115,13 +115,13 @@ def _complete_formats(**_: object) -> list[str]:
 
 
 def _complete_places(**_: object) -> list[str]:
-    from ..scan.scan import PLACES
+    from ..addons.scan.scan import PLACES
 
     return ["all", "none", *PLACES]
 
 
 def _complete_drivers(**_: object) -> list[str]:
-    from ..rotation.drivers import names
+    from ..addons.rotation.drivers import names
 
     return list(names())
 

@@ -41,7 +41,7 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
 
     gc.set_threshold(50_000)
     if sys.platform == "linux":
-        from ..transports.libc import disable_core_dumps
+        from ..system.libc import disable_core_dumps
 
         disable_core_dumps()
     elif sys.platform == "win32" and sys.stderr is not None and not sys.stderr.isatty():
@@ -65,7 +65,7 @@ def _fill_standard_descriptors() -> None:
         try:
             os.fstat(number)
         except OSError:
-            from ..transports.files.descriptor import fill_standard_descriptor
+            from ..system.files.descriptor import fill_standard_descriptor
 
             fill_standard_descriptor(number)
 
@@ -143,7 +143,7 @@ def run_line(
     from .session import Session
 
     if is_behind_broker():
-        from ..broker.environment import check_command_allowed
+        from ..addons.broker.environment import check_command_allowed
 
         check_command_allowed(line.command, options)
 
@@ -153,7 +153,7 @@ def run_line(
         enter_stored_spelling()
     session = (make_session or Session)(line.command, options, output, alone=alone)
     if session.settings.store == FORWARDED:
-        from ..forwarding.refusal import reject_writing_command
+        from ..addons.forwarding.write_guard import reject_writing_command
 
         reject_writing_command(line.command)
     with output.showing_warnings(mark=not session.dry_run):
@@ -162,8 +162,8 @@ def run_line(
             return print_result(command.run(session, options), output)
         except FactoryWagerError as error:
             if error.service is not None and error.name is not None:
-                from ..entries.error_wording import reword_error
                 from ..model import Ref
+                from .secrets.error_wording import reword_error
 
                 reword_error(session, error, Ref(error.service, error.name))
             raise

@@ -104,7 +104,7 @@ def _write_some(left: memoryview) -> int:
 
 def make_write_error(error: OSError) -> StoreError:
     """The error for a failed write to stdout."""
-    from ..transports.files.descriptor import PLAIN
+    from ..system.files.descriptor import PLAIN
 
     return PLAIN.translate(error, "standard output", "write to")
 
@@ -367,7 +367,7 @@ def is_new_notice(text: str, *, mark: bool) -> bool:
     if os.path.lexists(path):
         return False
     if mark:
-        from ..transports.files.private import create_private, make_directory
+        from ..system.files.private import create_private, make_directory
 
         with suppress(StoreError, OSError):  # a read-only home: the notice comes again
             make_directory(directory)

@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from ..formats.age.recipients import MAX_RSA_BITS, has_private_key, is_public_key, read_recipients
-from ..transports.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from ..system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
 if TYPE_CHECKING:
     from ..formats.age.keys import PublicKey, RsaPublicKey

@@ -152,7 +152,7 @@ DEPRECATED_COMMANDS: Final = MappingProxyType(
 # The folder of each command's capability: `FOLDER/commands/NAME.py`.  A family's first word stands for its commands.
 _FOLDERS: Final = MappingProxyType(
     {
-        "entries": (
+        "cli.secrets": (
             "set",
             "get",
             "edit",
@@ -169,26 +169,26 @@ _FOLDERS: Final = MappingProxyType(
             "get-db",
             "generate-jwt",
         ),
-        "protection": ("protect",),
-        "history": ("history", "diff", "restore"),
-        "health": ("status", "doctor", "checkup"),
+        "cli.protect": ("protect",),
+        "cli.history": ("history", "diff", "restore"),
+        "addons.diagnostics": ("status", "doctor", "checkup"),
         "migration": ("import", "migrate", "adopt"),
-        "rotation": ("rotate", "revoke"),
-        "project": ("init", "add", "check", "setup", "explain", "allow", "deny", "schema"),
+        "addons.rotation": ("rotate", "revoke"),
+        "cli.project": ("init", "add", "check", "setup", "explain", "allow", "deny", "schema"),
         "running": ("run", "export", "env-file", "inject", "hook"),
-        "tools": ("integrate", "helper"),
-        "scan": ("scan", "prove"),
-        "demo": ("demo",),
-        "ui": ("ui",),
-        "bench": ("bench",),
-        "broker": ("rule", "mcp"),
-        "leases": ("lease",),
-        "sync": ("sync",),
-        "forwarding": ("ssh", "forward"),
-        "audit": ("audit",),
-        "team_admin": ("team",),
-        "vault_admin": ("vault",),
-        "backup": ("vault backup", "vault restore"),
+        "addons.integrations": ("integrate", "helper"),
+        "addons.scan": ("scan", "prove"),
+        "addons.demo": ("demo",),
+        "addons.ui": ("ui",),
+        "addons.bench": ("bench",),
+        "addons.broker": ("rule", "mcp"),
+        "addons.leases": ("lease",),
+        "addons.sync": ("sync",),
+        "addons.forwarding": ("ssh", "forward"),
+        "cli.audit": ("audit",),
+        "cli.team": ("team",),
+        "cli.vault": ("vault",),
+        "addons.backup": ("vault backup", "vault restore"),
     }
 )
 
@@ -206,7 +206,7 @@ FAMILIES: Final = MappingProxyType(
 
 
 def load_command(name: str) -> CommandModule:
-    """The command of that name: ``vault init`` is ``vault_admin/commands/init.py``."""
+    """The command of that name: ``vault init`` is ``cli/vault/commands/init.py``."""
     return cast("CommandModule", import_module(find_module_name(name)))
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 
-from ..transports.files.descriptor import redirect_to_null
+from ..system.files.descriptor import redirect_to_null
 from .main import program
 
 

@@ -26,17 +26,17 @@ from .output import escape_text
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..chain.links import ChangeLog, Middleware, Unlocker
     from ..formats.age.keys import PrivateKey
-    from ..offline import OfflineMiddleware
+    from ..middleware.offline import OfflineMiddleware
+    from ..middleware.protection.keys import KeyRecord
+    from ..middleware.stack import ChangeLog, Middleware, Unlocker
     from ..operations import Operations
     from ..project.project import Project
-    from ..protection.keys import KeyRecord
     from ..stores.choice import StoreChoice
     from ..stores.registry import Registry
     from ..stores.store import Store
     from ..stores.vault.store import VaultStore
-    from ..transports.launch import Program
+    from ..system.launch import Program
     from .output import Output
     from .terminal.prompts import Prompts
 
@@ -140,10 +140,10 @@ class Session:
     def _project_services(self) -> Sequence[str]:
         if self.has_named_service:
             return ()
-        from ..project.folders import list_current_services
+        from ..project.folder_services import list_current_services
 
         def load() -> Project:
-            from ..project.current import project
+            from .project.current import project
 
             return project(self)
 
@@ -154,7 +154,7 @@ class Session:
         try:
             _ = self._project_services
         except (ArgumentValueError, AccessDeniedError, ConflictError) as problem:
-            from ..project.broken_manifest import use_shared_service
+            from .project.broken_manifest import use_shared_service
 
             use_shared_service(self, problem, names)
 
@@ -167,7 +167,7 @@ class Session:
                 "--profile cannot be used with --service or FACTORYWAGER_SERVICE",
                 hint="omit one of them; each profile has its own service, such as local.shop/staging",
             )
-        from ..project.current import project
+        from .project.current import project
 
         project(self)
 
@@ -183,7 +183,7 @@ class Session:
         from ..stores.registry import PROVIDERS
 
         def ask_key_passphrase(file: str) -> Secret:
-            from ..team_admin.current import ask_key_passphrase
+            from .team.current import ask_key_passphrase
 
             return ask_key_passphrase(self, file)
 
@@ -201,12 +201,12 @@ class Session:
         from ..stores.vault.store import VaultStore
 
         def passphrase() -> Secret:
-            from ..vault_admin.current import ask_passphrase
+            from .vault.current import ask_passphrase
 
             return ask_passphrase(self)
 
         def on_created(path: str) -> None:
-            from ..vault_admin.current import report_created
+            from .vault.current import report_created
 
             report_created(self, vault, path)
 
@@ -236,24 +236,24 @@ class Session:
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
-        from ..chain.links import NewProjects
+        from ..middleware.stack import NewProjects
         from ..model.operation import Caller
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
         links = (*self.middleware, self.changes, NewProjects(self._is_project_service))
         if self.ends_process and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
-            from .memory_refusal import MemoryWriteGuard
+            from .memory_guard import MemoryWriteGuard
 
             links = (*links, MemoryWriteGuard())
         elif is_sandboxed():
-            from .sandbox_refusal import SandboxGuard
+            from .sandbox_guard import SandboxGuard
 
             links = (SandboxGuard(), *links)
         internal = isinstance(self.options, InternalOptions) and self.options.internal
         kind = Operations
         if self.dry_run:
-            from ..operations.rehearsal import DryRunOperations as kind  # noqa: N813 - one of the two classes
+            from ..operations.dry_run import DryRunOperations as kind  # noqa: N813 - one of the two classes
         return kind(
             store,
             links=links,
@@ -266,14 +266,14 @@ class Session:
         )
 
     def _is_project_service(self, service: str) -> bool:
-        from ..project.naming import is_project_service
+        from .secrets.naming import is_project_service
 
         return service in self.new_services or is_project_service(self, service)
 
     @cached_property
     def unlocker(self) -> Unlocker:
         """Unlocks protected values in every store of this run, after `allow_protected`."""
-        from ..chain.links import Unlocker
+        from ..middleware.stack import Unlocker
 
         return Unlocker()
 
@@ -286,7 +286,7 @@ class Session:
         """
 
         def ask(record: KeyRecord, named: Sequence[Ref]) -> PrivateKey:
-            from ..protection.unlocking import unlock_key
+            from .protect.key_prompt import unlock_key
 
             return unlock_key(self, program, record, named)
 
@@ -299,7 +299,7 @@ class Session:
     @cached_property
     def changes(self) -> ChangeLog:
         """The entries that this run has changed, in any store."""
-        from ..chain.links import ChangeLog
+        from ..middleware.stack import ChangeLog
 
         return ChangeLog()
 
@@ -309,7 +309,7 @@ class Session:
         seconds = self.settings.offline
         if seconds is None:
             return None
-        from ..offline import OfflineMiddleware
+        from ..middleware.offline import OfflineMiddleware
 
         return OfflineMiddleware(seconds, serves=self.command in _OFFLINE_COMMANDS)
 
@@ -362,7 +362,7 @@ class Session:
         ]
         if other:
             have = "already has a different value" if len(other) == 1 else "already have different values"
-            from ..entries.labels import label_secret
+            from .secrets.labels import label_secret
 
             names = escape_text(", ".join(label_secret(self, ref) for ref in other))
             self.confirm(other[0], f"{names} {have} in {describe_store(self.store)}. Replace?")
@@ -462,7 +462,7 @@ class Session:
         Args:
             inherits_files: whether the program needs files that this process has open.
         """
-        from ..transports.launch import replace
+        from ..system.launch import replace
 
         replace(program)
 
@@ -496,7 +496,7 @@ class Session:
     def _report_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}
         if not self.dry_run and any(changed.values()):
-            from ..backup.deletions import record_deletions
+            from ..records.deletions import record_deletions
 
             record_deletions(entry for entry, is_deleted in changed.items() if is_deleted)
         try:
@@ -504,6 +504,6 @@ class Session:
         except FactoryWagerError:  # a broken manifest, which this command did not need
             return
         if may_have_copies:
-            from ..project.other_copies import report_other_copies
+            from .secrets.other_copies import report_other_copies
 
             report_other_copies(self, changed)

@@ -7,9 +7,9 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from ..errors import UnavailableError
-from ..transports.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
-from ..vault_admin import current as vault_admin
+from ..system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
 from .results import Result
+from .vault import current as vault_admin
 
 if TYPE_CHECKING:
     from collections.abc import Callable

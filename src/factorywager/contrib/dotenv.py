@@ -23,7 +23,7 @@ from ..errors import FactoryWagerError
 from ..model.reference import is_reference
 from ..model.settings import DELIVERED, HOOK_STATE
 from ..project.dotenv.layout import MAX_DOTENV_BYTES
-from ..transports.files.reading import read_regular_file
+from ..system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     import builtins

@@ -15,8 +15,8 @@ from keyring.errors import InitError, KeyringError, KeyringLocked, PasswordDelet
 from ..errors import AccessError, FactoryWagerError, UnavailableError
 
 if TYPE_CHECKING:
+    from ..addons.integrations.passwords import Passwords
     from ..flow import Flow
-    from ..tools.passwords import Passwords
 
 T = TypeVar("T")
 
@@ -93,7 +93,7 @@ class Keyring(KeyringBackend):
             raise PasswordDeleteError("password not found")
 
     def _passwords(self) -> Passwords:
-        from ..tools.passwords import Passwords
+        from ..addons.integrations.passwords import Passwords
 
         if self._opened is None or self._opened[0] != self.store:
             try:

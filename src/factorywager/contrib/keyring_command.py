@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import NoReturn
 
+    from ..addons.integrations.passwords import Passwords
     from ..cli.output import Output
-    from ..tools.passwords import Passwords
 
 _MISSING = 1  # as python-keyring's command; errors have the statuses of errors.py, which begin at 2
 
@@ -46,11 +46,11 @@ def _run(argv: Sequence[str], output: Output, alone: bool) -> int:
 
 
 def _answer(argv: Sequence[str]) -> int:
+    from ..addons.integrations.passwords import Passwords
     from ..cli.options import BaseOptions, argument, option, optional
     from ..cli.output import write
     from ..cli.reader import HelpRequested, parse_options
     from ..errors import ArgumentValueError, StoreError
-    from ..tools.passwords import Passwords
 
     class Options(BaseOptions):
         mode: str = option("--mode", "MODE", "", choices=("password", "creds"), default="password")
@@ -75,8 +75,8 @@ def _answer(argv: Sequence[str]) -> int:
         act = _store if options.verb == "set" else _remove
         return act(passwords, options.service, options.user)
     except StoreError as error:
+        from ..addons.integrations.helpers.failures import record_failure
         from ..detection.login import strip_login
-        from ..tools.helpers.failures import record_failure
 
         record_failure("keyring", options.service, error)  # pip and uv go on without a password, and report nothing
         error.service = error.service and strip_login(error.service)

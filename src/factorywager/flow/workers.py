@@ -10,7 +10,7 @@ from queue import SimpleQueue
 from typing import Any, TypeVar
 
 from . import forks
-from .late import WorkerCall
+from .abandoned_calls import WorkerCall
 from .request import Deadline
 
 T = TypeVar("T")

@@ -28,7 +28,7 @@ from typing import Final, NamedTuple, Protocol, TypeAlias
 
 from .anchors import Anchor, SearchPattern
 from .comparison import match_form
-from .hidden import HEAD, MIN_MASKED_LENGTH, MaskedForm
+from .masked_forms import HEAD, MIN_MASKED_LENGTH, MaskedForm
 
 _GRAM: Final = 5  # bytes
 _STEP: Final = 8  # bytes between two places that are looked at

@@ -12,14 +12,14 @@ from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
 from ..project.location import MANIFEST_NAME
 from ..project.manifest_file import find_manifest_in
-from ..transports.repositories import find_worktree_root, list_search_path, resolve_git_file
+from ..system.repositories import find_worktree_root, list_search_path, resolve_git_file
 from . import drafts
 
 if TYPE_CHECKING:
-    from ..ledger.journal import Journal
     from ..operations import Operations
     from ..project.project import Project
     from ..project.resolver import Resolver
+    from ..records.journal import Journal
     from .notes import FileNote
 
 

@@ -7,10 +7,10 @@ from typing import Final, Literal
 
 from ..errors import AccessDeniedError, ConflictError, StorageFullError
 from ..project.value_files import KIND
-from ..transports.files import exchange
-from ..transports.files.descriptor import FileErrors
-from ..transports.files.exchange import FileDraft
-from ..transports.files.reading import stat_file
+from ..system.files import exchange
+from ..system.files.descriptor import FileErrors
+from ..system.files.exchange import FileDraft
+from ..system.files.reading import stat_file
 
 _FAILURES: Final = FileErrors(
     hints={

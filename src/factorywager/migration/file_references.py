@@ -10,13 +10,13 @@ from functools import partial
 from typing import NamedTuple
 
 from ..flow import Flow, Work
-from ..ledger.records import JournalReader
 from ..model import Ref
 from ..model.reference import SCHEME, format_reference
 from ..operations import Operations
 from ..project.dotenv.lines import index_lines, name_shadowed_entry
 from ..project.value_files import MAX_FILE_BYTES
-from ..transports.files.reading import read_regular_file
+from ..records.reader import JournalReader
+from ..system.files.reading import read_regular_file
 from .notes import MIGRATIONS
 
 

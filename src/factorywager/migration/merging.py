@@ -14,7 +14,7 @@ from ..project.value_files import ValueFile
 from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
-    from ..ledger.fingerprints import Fingerprints
+    from ..records.fingerprints import Fingerprints
     from .notes import FileNote
 
 

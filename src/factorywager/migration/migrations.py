@@ -8,17 +8,17 @@ from typing import Final, NamedTuple, TypeAlias
 from ..errors import ArgumentValueError, ConflictError
 from ..flow import Flow
 from ..flow.progress import OnProgress, ignore_progress
-from ..ledger.fingerprints import Fingerprints
-from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import JournalWriter
-from ..ledger.records import JournalReader
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
+from ..records.fingerprints import Fingerprints
+from ..records.journal import Journal, Stage
+from ..records.reader import JournalReader
+from ..records.writer import JournalWriter
 from ..stores.abilities import Lasting
 from . import notes, resuming, transaction
 from . import plan as plans
-from .kept import complete_journals
-from .leftovers import clean_up_drafts, list_remaining_drafts
+from .attachments import complete_journals
+from .leftover_drafts import clean_up_drafts, list_remaining_drafts
 from .notes import FileNote
 from .plan import FileTreatment, MigrationPlan, PrecomputedEdit
 from .runs import ANY_MIGRATION, MigrationSelector, list_known_paths

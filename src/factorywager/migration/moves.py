@@ -11,9 +11,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 
 from ..errors import FactoryWagerError
-from ..ledger.journal import Journal
 from ..project.dotenv.lines import index_lines
-from ..transports.repositories import list_search_path
+from ..records.journal import Journal
+from ..system.repositories import list_search_path
 from . import drafts, notes
 from .checkout import Checkout, is_below
 from .notes import FileNote

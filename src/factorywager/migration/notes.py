@@ -8,19 +8,19 @@ import stat
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..ledger.journal import Codec, Journal
-from ..ledger.records import JournalKind, LegacyJournalKind
 from ..model.stored_format import StoredFormat
 from ..project import value_files
 from ..project.manifest_file import ManifestChange
-from ..transports.files.exchange import Permissions
-from ..transports.files.reading import stat_file
+from ..records.journal import Codec, Journal
+from ..records.reader import JournalKind, LegacyJournalKind
+from ..system.files.exchange import Permissions
+from ..system.files.reading import stat_file
 from . import drafts
 from .plan import FileTreatment, MigrationPlan
 
 if TYPE_CHECKING:
     from ..flow import Flow
-    from ..ledger.records import JournalReader, LegacyRecords
+    from ..records.reader import JournalReader, LegacyRecords
     from ..stores.vault.store import VaultStore
 
 
@@ -114,7 +114,7 @@ def _decode(document: dict[str, Any]) -> FileNote:
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
-    from .earlier_records import MigrationRecords
+    from .legacy_records import MigrationRecords
 
     return MigrationRecords(vault)
 

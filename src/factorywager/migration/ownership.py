@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ..ledger.journal import Journal
+from ..records.journal import Journal
 from .notes import FileNote
 from .plan import MigrationPlan
 

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from ..errors import ArgumentValueError, ConflictError, CorruptError
 from ..flow import Flow
 from ..formats.found import FoundValue, Slot, rewrite_values
-from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
 from ..model.reference import format_reference, is_reference, parse
 from ..model.secret import is_protected
@@ -22,6 +21,7 @@ from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
 from ..project.value_files import ValueFile
+from ..records.fingerprints import Fingerprints
 from .selection import ChosenValue
 
 if TYPE_CHECKING:

@@ -71,7 +71,7 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
 
 
 def _is_imported(session: Session, file: str) -> bool:
-    from ..project import current
+    from ..cli.project import current
 
     try:
         manifest = current.manifest(session)

@@ -9,17 +9,17 @@ from typing import Literal
 from ..errors import ConflictError, CorruptError, NotFoundError
 from ..flow import Flow, Work
 from ..formats.found import FoundValue
-from ..ledger.fingerprints import Fingerprints
-from ..ledger.journal import Journal
-from ..ledger.ledger import JournalWriter
 from ..model import Ref, Secret
-from ..model.several import PartialValues
+from ..model.partial_values import PartialValues
 from ..operations import Operations
 from ..project import value_files
 from ..project.value_files import ValueFile
+from ..records.fingerprints import Fingerprints
+from ..records.journal import Journal
+from ..records.writer import JournalWriter
 from . import drafts, notes
-from .kept import read_edit_values, save_move
-from .leftovers import clean_up_drafts, get_draft_pair, make_matchers
+from .attachments import read_edit_values, save_move
+from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .notes import FileNote
 from .plan import FileRewrite, FileTreatment, MigrationStep, PrecomputedEdit, build_plan_from_steps, read_value_to_store
 from .transaction import MigrationContext, finish, write_drafts
@@ -127,7 +127,7 @@ def _reread_file(file: FileNote, operations: Operations) -> Flow[ValueFile]:
         return ValueFile(file.given, file.path, None, (yield from value_files.read_raw(file.path, deadline)), ())
     found = yield from value_files.read_value_file(file.path, file.format, deadline)
     if found.is_encrypted and file.treatment is FileTreatment.KEEP:
-        from ..project.decrypting import decrypt_file
+        from ..project.sops_decryption import decrypt_file
 
         found = (yield from decrypt_file(found, operations.timeout)).source
     return found._replace(given=file.given)

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
-from ..ledger.journal import Journal
+from ..records.journal import Journal
 from . import notes
-from .kept import apply_move
+from .attachments import apply_move
 from .notes import FileNote
 
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id

@@ -21,7 +21,7 @@ from ..model.reference import is_reference, parse
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
 from ..operations import Operations
-from ..project import other_names
+from ..project import legacy_names
 from ..project.dotenv.file_names import is_example
 from ..project.value_files import ValueFile
 from .earlier_entries import find_earlier_entries
@@ -131,7 +131,7 @@ def reuse_earlier_entries(
     variables = [
         one.found.key for one in chosen if one.found.key not in named and not (one.found.owner or one.found.title)
     ]
-    names = yield from other_names.find_legacy_names(operations, service, variables)
+    names = yield from legacy_names.find_legacy_names(operations, service, variables)
     titled = {one.name: one.found for one in chosen if one.found.title and one.found.key not in named}
     earlier = yield from find_earlier_entries(operations, service, titled, {one.name for one in chosen})
     chosen = [one._replace(name=earlier.get(one.name, one.name)) for one in chosen]

@@ -26,22 +26,22 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..errors import ConflictError, PlatformError, StoreError
 from ..flow import Flow, Work
 from ..flow.progress import OnProgress, Progress
-from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import JournalWriter
 from ..model import Ref, Secret
 from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
+from ..records.journal import Journal, Stage
+from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
 from . import drafts, notes
-from .kept import PUBLIC_NAMES, encode_attachments
+from .attachments import PUBLIC_NAMES, encode_attachments
 from .notes import FileNote
 from .plan import FileRewrite, MigrationPlan, MigrationStep
 from .runs import get_real_cwd
 
 if TYPE_CHECKING:
-    from ..transports.files.exchange import FileDraft
+    from ..system.files.exchange import FileDraft
 
 _BATCH_SIZE: Final = 250  # entries; other writers of the vault wait for less than a tenth of a second
 

@@ -23,15 +23,15 @@ from ..errors import ConflictError, FactoryWagerError, NotFoundError
 from ..flow import Flow, Work
 from ..flow.progress import Progress
 from ..formats import registry
-from ..ledger.fingerprints import Fingerprints
-from ..ledger.journal import Journal, Stage
-from ..ledger.ledger import JournalWriter
-from ..ledger.records import JournalReader
 from ..model import Secret
+from ..records.fingerprints import Fingerprints
+from ..records.journal import Journal, Stage
+from ..records.reader import JournalReader
+from ..records.writer import JournalWriter
 from . import drafts, notes
+from .attachments import is_copied_folder, save_move
 from .checkout import find_worktree_users
-from .kept import is_copied_folder, save_move
-from .leftovers import clean_up_drafts, get_draft_pair, make_matchers
+from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .notes import FileNote
 from .transaction import MigrationContext, MigrationPhase
 from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, undo_entries

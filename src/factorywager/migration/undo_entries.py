@@ -8,15 +8,15 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from ..flow import Flow
 from ..flow.progress import Progress
-from ..ledger.fingerprints import Fingerprints
-from ..ledger.journal import Journal
-from ..ledger.ledger import JournalWriter
-from ..ledger.records import JournalReader
 from ..model import Ref, Secret
+from ..records.fingerprints import Fingerprints
+from ..records.journal import Journal
+from ..records.reader import JournalReader
+from ..records.writer import JournalWriter
 from ..stores.abilities import RevisesMany
 from ..stores.store import Options
 from . import notes
-from .kept import save_move
+from .attachments import save_move
 from .notes import EntryNote, FileNote
 from .transaction import MigrationContext, MigrationPhase
 

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 from ..flow import Flow, Work
 from ..model import Secret
 from . import drafts, notes
+from .attachments import save_move
 from .checkout import is_below
-from .kept import save_move
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
-    from ..ledger.journal import Journal
-    from ..ledger.ledger import JournalWriter
-    from ..ledger.records import JournalReader
     from ..project.manifest_file import ManifestChange
+    from ..records.journal import Journal
+    from ..records.reader import JournalReader
+    from ..records.writer import JournalWriter
     from .notes import FileNote
     from .transaction import MigrationContext
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..detection.indirect_values import describe_indirect_value
 from ..formats.classification import find_command_passwords, find_suspicion
-from ..scan.unknown import find_possible_secrets
+from ..matching.detector import find_possible_secrets
 
 if TYPE_CHECKING:
     from ..project.value_files import ValueFile

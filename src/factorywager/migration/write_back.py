@@ -21,12 +21,12 @@ from ..project.dotenv.values import list_used_variables, needs_op, unquote_templ
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
-from .importing.spelling import parse_written_value
+from .importing.value_syntax import parse_written_value
 from .merging_edits import DotenvStatement, has_stand_ins, join_statements, split_statements
 
 if TYPE_CHECKING:
     from ..project.project import Project
-    from ..transports.files.exchange import FileDraft
+    from ..system.files.exchange import FileDraft
 
 _BY_SYNTAX: Final = {each.syntax: each for each in LOADERS.values()}
 

@@ -88,7 +88,7 @@ OFFLINE: Final = Setting(
 ALLOW_DISK: Final = Setting(
     "allow_disk", "`1`: pass `--allow-disk` to every `run` and `edit`; `0`: fail instead of asking"
 )
-DAEMON: Final = Setting(  # `ready/client.c` reads it
+DAEMON: Final = Setting(  # `cli/daemon/client.c` reads it
     "ready", "`0`: disable the daemon"
 )
 DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
@@ -280,7 +280,7 @@ class Settings:
         text, origin = self.find(OFFLINE)
         if text is None:
             return None
-        from .span import parse_duration
+        from .duration import parse_duration
 
         seconds = parse_duration(text)
         if not seconds:

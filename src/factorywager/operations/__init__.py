@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ..audit import AuditMiddleware
-from ..chain import BaseOperations
-from ..chain.links import (
+from ..middleware import BaseOperations
+from ..middleware.audit import AuditMiddleware
+from ..middleware.history import HistoryMiddleware
+from ..middleware.stack import (
     GuardedMiddleware,
     Middleware,
     MiddlewareStack,
@@ -15,7 +16,6 @@ from ..chain.links import (
     ReservedServiceMiddleware,
     Unlocker,
 )
-from ..history import HistoryMiddleware
 from ..model.operation import ANONYMOUS_CALLER, Caller
 from ..model.settings import is_behind_broker
 from ..stores.choice import StoreChoice
@@ -24,12 +24,12 @@ from ..stores.store import Store
 if TYPE_CHECKING:
     from typing import Self
 
-    from ..chain.cache import Cache
-    from ..chain.observers import Observer
     from ..formats.age.keys import PrivateKey
+    from ..middleware.cache import Cache
+    from ..middleware.observers import Observer
+    from ..middleware.offline import OfflineMiddleware
+    from ..middleware.protection.keys import KeyRecord
     from ..model import Ref
-    from ..offline import OfflineMiddleware
-    from ..protection.keys import KeyRecord
 
 
 _LIBRARY: Final = Unlocker()  # only for its keys and its lock
@@ -45,7 +45,7 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
 
 
 def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    from ..protection.unlocking import ask_for_key
+    from ..cli.protect.key_prompt import ask_for_key
 
     return ask_for_key(record, refs)
 
@@ -60,7 +60,7 @@ class Operations(BaseOperations):
         strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
             programs choose the names.
         observers: called with an `Event` after every operation, never with a value.
-        links: links of the chain, the outermost first; see ``chain/links.py``.
+        links: links of the chain, the outermost first; see ``middleware/stack.py``.
         cache: keeps what `get` reads; cleared by every write through here.
         caller: on whose behalf the operations run.
         audit: refuse operations that the audit log cannot record, also where the user has not turned it on.
@@ -92,11 +92,11 @@ class Operations(BaseOperations):
             ProtectionMiddleware(),
         ]
         if observers != ():  # a list that is empty now may have some later
-            from ..chain.observers import ObserverMiddleware
+            from ..middleware.observers import ObserverMiddleware
 
             chain.insert(0, ObserverMiddleware(observers))
         if cache is not None:
-            from ..chain.cached import CacheMiddleware
+            from ..middleware.caching import CacheMiddleware
 
             chain.append(CacheMiddleware(cache))
         if offline is not None:

@@ -117,7 +117,7 @@ def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[d
     resolved = dict(texts)
     for key, text in texts.items():
         if SCHEME in text:
-            from ..model.references import find_references, replace_references
+            from ..model.embedded_references import find_references, replace_references
 
             found = {}
             for reference in find_references(text):

@@ -13,7 +13,7 @@ from ..errors import CorruptError
 from ..flow import Flow
 from ..model import Secret
 from ..model.fields import InvalidValueError
-from .manifest import delivered
+from .manifest import conversion
 from .manifest.compiled import Declaration
 
 _DEFAULT_LENGTH: Final = 32  # characters of a password (190 bits of letters and digits), or bytes
@@ -47,7 +47,7 @@ def generate_value(
         for _ in range(1 if spec["kind"] in ("command", "rsa") else _MAX_PATTERN_ATTEMPTS):
             value = (yield from run(list(spec["command"]))) if spec["kind"] == "command" else generate_random(spec)
             try:
-                delivered.validate_value(declaration, value)
+                conversion.validate_value(declaration, value)
             except InvalidValueError as error:
                 problem = error
             else:

@@ -17,10 +17,10 @@ from ..model.digests import blake2b
 from ..model.home import state_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
-from ..transports.files.private import make_directory
-from ..transports.files.store_changes import changes_path
-from ..transports.files.writing import write_atomically
-from .record import read_key
+from ..system.files.private import make_directory
+from ..system.files.store_changes import changes_path
+from ..system.files.writing import write_atomically
+from .delivery_record import read_key
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305

@@ -14,9 +14,8 @@ from typing import TYPE_CHECKING, Final
 from ..model import Secret
 from ..model.settings import HOOK_STATE, Settings
 from ..model.wsl import share_with_windows
-from ..transports.files.reading import read_regular_file
-from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from .record import (
+from ..system.files.reading import read_regular_file
+from .delivery_record import (
     DECLARED,
     EXTENDED_VARIABLES,
     GIVEN,
@@ -27,6 +26,7 @@ from .record import (
     read_record,
     write_record,
 )
+from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
     from ..flow import Flow

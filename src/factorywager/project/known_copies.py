@@ -16,7 +16,7 @@ from typing import Final, Literal, TypeAlias
 from ..errors import StoreError
 from ..model import Ref
 from ..model.home import records_home
-from ..transports.files.private import create_private, discard, make_directory
+from ..system.files.private import create_private, discard, make_directory
 
 ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
 

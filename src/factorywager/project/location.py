@@ -60,7 +60,7 @@ def enter_stored_spelling() -> None:
 
 def may_have_project(directory: str) -> bool:
     """Whether a directory, or one above it in its repository, has a possible manifest or an imported dotenv file."""
-    from ..transports.repositories import list_search_path
+    from ..system.repositories import list_search_path
 
     folders = list_search_path(directory)
     return any(
@@ -83,7 +83,7 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     Args:
         parents: the folders whose apps are searched as well.
     """
-    from ..transports.repositories import find_worktree_root, resolve_git_file
+    from ..system.repositories import find_worktree_root, resolve_git_file
 
     if not folders or (top := find_worktree_root(folders[0])) is None:
         return None
@@ -116,7 +116,7 @@ def _list_paths(folder: str) -> list[str]:
 
 
 def _is_imported(path: str) -> bool:
-    from ..transports.files.reading import decode_file_text, read_regular_file
+    from ..system.files.reading import decode_file_text, read_regular_file
 
     try:
         raw = read_regular_file(os.path.realpath(path), _MAX_BYTES)
@@ -130,7 +130,7 @@ def _is_imported(path: str) -> bool:
 
 
 def _may_have_tool_table(path: str) -> bool:
-    from ..transports.files.reading import read_regular_file
+    from ..system.files.reading import read_regular_file
 
     try:
         text = read_regular_file(path, _MAX_BYTES)

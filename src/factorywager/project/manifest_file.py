@@ -9,10 +9,10 @@ from typing import Any, Final, Literal, cast
 
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from ..model.named_tuple import NamedTuple
-from ..transports.files.descriptor import FileErrors
-from ..transports.files.exchange import FileDraft, read_if_exists
-from ..transports.files.private import check_can_make_directory, make_directory, remove
-from ..transports.files.reading import FileKind
+from ..system.files.descriptor import FileErrors
+from ..system.files.exchange import FileDraft, read_if_exists
+from ..system.files.private import check_can_make_directory, make_directory, remove
+from ..system.files.reading import FileKind
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
 from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, format_toml_value

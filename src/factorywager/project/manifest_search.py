@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import ConflictError, NotFoundError
 from ..model.home import config_directory
 from ..model.named_tuple import NamedTuple
-from ..transports.files.descriptor import FileErrors
-from ..transports.files.reading import read_owned
-from ..transports.repositories import find_worktree_root, list_search_path
+from ..system.files.descriptor import FileErrors
+from ..system.files.reading import read_owned
+from ..system.repositories import find_worktree_root, list_search_path
 from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
 from .manifest.merging import LayerRole, ManifestLayer
 from .manifest.problem import FilePlace, ManifestProblem
 from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
 
 if TYPE_CHECKING:
-    from ..transports.branches import Branch
+    from ..system.branches import Branch
 
 _TABLE: Final = ("tool", "factorywager")
 
@@ -140,7 +140,7 @@ class ManifestSearch:
         imported = find_imported_file(folders, parents=[] if self._checked_out else folders)
         if imported is None or self.problems:
             return False
-        from ..transports.branches import find_branch
+        from ..system.branches import find_branch
 
         paths = [os.path.join(folder, name) for name in (MANIFEST_NAME, PYPROJECT) for folder in folders]
         self.branch = find_branch(top, paths, is_manifest, self._start)

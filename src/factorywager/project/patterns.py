@@ -68,7 +68,7 @@ def _match_in_child(pattern: str, text: str) -> bytes:
     import marshal
 
     from ..flow import Deadline
-    from ..transports.processes import Command, RunProcess, python_argv
+    from ..system.processes import Command, RunProcess, python_argv
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
     command = Command(python_argv("-S", "-c", _CHILD), environment)

@@ -15,8 +15,8 @@ from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
-from ..transports.files.reading import read_owned
-from ..transports.repositories import find_worktree_root
+from ..system.files.reading import read_owned
+from ..system.repositories import find_worktree_root
 from .manifest.compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
 
 _MAX_CACHE_BYTES: Final = 1 << 24  # bytes of a compiled manifest
@@ -216,8 +216,8 @@ def _write_cache(path: str, document: Mapping[str, Any]) -> None:
     """Cache a compiled manifest; nothing depends on it."""
     import json
 
-    from ..transports.files.private import make_directory
-    from ..transports.files.writing import write_atomically
+    from ..system.files.private import make_directory
+    from ..system.files.writing import write_atomically
 
     with suppress(FactoryWagerError):
         make_directory(os.path.dirname(path))

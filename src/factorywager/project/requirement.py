@@ -108,7 +108,7 @@ def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
     """The variables among these that have a value in a dotenv file, and whether that looks like a secret."""
     from ..formats.classification import find_suspicion, is_value
     from ..formats.dotenv import read_values
-    from ..transports.files.reading import read_regular_file
+    from ..system.files.reading import read_regular_file
 
     try:
         values = read_values(read_regular_file(file, 1 << 20), file, {}) if names else {}
@@ -121,7 +121,7 @@ def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
 
 def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
-    from ..transports.repositories import find_worktree_root, resolve_git_file
+    from ..system.repositories import find_worktree_root, resolve_git_file
 
     start = os.path.realpath(os.curdir)
     folder = os.path.realpath(os.path.dirname(path) or os.curdir)

@@ -35,16 +35,16 @@ from ..model.fields import InvalidValueError
 from ..model.settings import DELIVERED, FORWARDED, HOOK_STATE, Settings
 from ..operations import Operations
 from .delivery import check_declared
-from .manifest import delivered
+from .delivery_record import describe_choice
+from .manifest import conversion
 from .manifest.compiled import DEFAULT_PROFILE, Declaration
 from .outcome import ValueOutcome, ValueStatus
-from .record import describe_choice
 from .sources.search import ChainSearch
 from .sources.source import EnvironmentSource, Source, SourceAttempt
 from .sources.sources import ProjectSources
 
 if TYPE_CHECKING:
-    from ..leases.leases import LeaseManager
+    from ..addons.leases.leases import LeaseManager
     from ..model import Info, Ref
     from .dotenv.resolving import DotenvSources
     from .inheritance import InheritedEnvironment
@@ -354,7 +354,7 @@ class Resolver:
 
     def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
         """The due dates of values whose declaration has a policy and whose store keeps dates."""
-        from .dates import find_due_dates
+        from .due_dates import find_due_dates
 
         return find_due_dates(outcomes, self._sources)
 
@@ -362,7 +362,7 @@ class Resolver:
         self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
     ) -> Flow[Info | None]:
         """The store's information on the entry that has a value, such as the times of its change and its end."""
-        from .dates import find_entry_info
+        from .due_dates import find_entry_info
 
         return find_entry_info(outcome, self._sources, {} if listed is None else listed)
 
@@ -513,11 +513,11 @@ class Resolver:
             if (
                 status is ValueStatus.RESOLVED
                 and not is_extracted
-                and not delivered.is_delivered_as_stored(declaration)
+                and not conversion.is_delivered_as_stored(declaration)
             ):
-                value = _replace_value(value, delivered.extract_value(declaration, _copy_bytes(value)))
-            if not delivered.accepts_any_text(declaration) or not _is_plain_text(value):
-                delivered.validate_value(declaration, _copy_bytes(value))
+                value = _replace_value(value, conversion.extract_value(declaration, _copy_bytes(value)))
+            if not conversion.accepts_any_text(declaration) or not _is_plain_text(value):
+                conversion.validate_value(declaration, _copy_bytes(value))
                 if "jwt" in declaration.type:
                     from .requirement import warn_of_expiry
 

@@ -8,21 +8,21 @@ from contextlib import ExitStack, closing, suppress
 from typing import Final
 
 from .. import __version__
+from ..addons.scan.exclusions import ScanRules
+from ..addons.scan.files import list_virtual_devices
+from ..addons.scan.finding import Findings, UnsearchedPath
+from ..addons.scan.other_values import OtherStore, OtherValues, describe_failure
+from ..addons.scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
 from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.reference import SCHEME
 from ..model.settings import FORWARDED, Settings, is_behind_broker
 from ..operations import Operations
-from ..scan.exclusions import ScanRules
-from ..scan.files import list_virtual_devices
-from ..scan.finding import Findings, UnsearchedPath
-from ..scan.other_values import OtherStore, OtherValues, describe_failure
-from ..scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
-from ..stores.team import place as team_place
+from ..stores.team import storage as team_place
 from ..stores.team.file import STORE
-from ..transports.files.descriptor import is_link
-from ..transports.repositories import list_search_path
+from ..system.files.descriptor import is_link
+from ..system.repositories import list_search_path
 from .inventory import Inventory, ValueLocation, take_inventory
 from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
 from .needs.usage import has_manifest

@@ -12,10 +12,10 @@ from typing import Final, NamedTuple, TypeAlias
 from ..errors import FactoryWagerError
 from ..flow import Flow
 from ..model import Ref, Secret
+from ..model.partial_values import PartialValues
 from ..model.ref import format_ref_arguments
 from ..model.reference import format_reference
 from ..model.settings import Settings
-from ..model.several import PartialValues
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import FILE, STORE

@@ -8,7 +8,7 @@ from typing import Final
 
 from ..errors import ConflictError, FactoryWagerError
 from ..model import Ref
-from ..stores.team import place
+from ..stores.team import storage
 from ..stores.team.file import FILE, STORE, decode_team_file
 from .manifest.compiled import Manifest
 from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
@@ -41,11 +41,11 @@ def connect_team_file(directory: str, *, rehearse: bool = False) -> str:
 
 def list_team_entries() -> list[Ref]:
     """The entries of the nearest team file, by their names, which are not encrypted."""
-    path = place.find("")
+    path = storage.find("")
     if not os.path.lexists(path):
         return []
     try:
-        lines = decode_team_file(place.read(path)).lines
+        lines = decode_team_file(storage.read(path)).lines
     except FactoryWagerError:
         return []  # `team list` reports it
     return [Ref(*names) for names, each in lines.items() if len(names) == 2 and not all(line.gone for line in each)]

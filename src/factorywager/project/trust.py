@@ -17,9 +17,9 @@ from ..model.home import state_directory
 from ..model.json_reading import read
 from ..model.settings import is_sandboxed
 from ..model.stored_format import StoredFormat
-from ..transports.files.private import make_directory, remove
-from ..transports.files.reading import read_owned
-from ..transports.files.writing import write_atomically
+from ..system.files.private import make_directory, remove
+from ..system.files.reading import read_owned
+from ..system.files.writing import write_atomically
 from .project import Project
 
 FORMAT: Final = StoredFormat("this project's `fw allow` record", 1)

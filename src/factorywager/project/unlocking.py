@@ -19,8 +19,8 @@ from ..flow import Deadline, Flow
 from ..formats import keepass
 from ..formats.found import FoundValue, ValueOrigin
 from ..model import Secret
-from ..transports.libc import disable_core_dumps
-from ..transports.processes import IMPORT_PATH, Command, RunProcess, python_argv
+from ..system.libc import disable_core_dumps
+from ..system.processes import IMPORT_PATH, Command, RunProcess, python_argv
 
 _EXTRA_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key takes; a file has 16 MiB at most
 _MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of values

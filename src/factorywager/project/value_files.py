@@ -13,8 +13,8 @@ from ..formats import keepass, registry, sops
 from ..formats.found import FoundValue
 from ..formats.recognition import detect_format
 from ..model import Secret
-from ..transports.files.descriptor import FileErrors
-from ..transports.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
+from ..system.files.descriptor import FileErrors
+from ..system.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
 
 if TYPE_CHECKING:
     from ..formats.found import Format
@@ -135,7 +135,7 @@ def from_environment() -> ValueFile:
     """The variables of this process."""
     variables: Mapping[str, str] = os.environ
     if sys.platform == "win32":
-        from ..transports.windows_environment import restore_case
+        from ..system.windows_environment import restore_case
 
         variables = restore_case(variables)
     return ValueFile(None, None, None, b"", [FoundValue(key, value) for key, value in variables.items()])

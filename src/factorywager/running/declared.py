@@ -10,7 +10,7 @@ from ..errors import ConflictError, FallbackWarning, warn
 from ..flow import Flow
 from ..model.named_tuple import NamedTuple
 from ..project.delivery import list_deliverable, list_withheld
-from ..project.manifest.delivered import get_required_newline
+from ..project.manifest.conversion import get_required_newline
 from ..project.outcome import ValueOutcome, wipe_outcomes
 from .environment import encode_name
 

@@ -9,10 +9,10 @@ from importlib.util import find_spec
 from typing import Any, Final
 
 from ..matching.anchors import SearchPattern
-from ..matching.hidden import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
+from ..matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
 from ..matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
+from .child_environment import ChildEnvironment
 from .environment import looks_secret, respell_names
-from .preparation import ChildEnvironment
 
 _CALL_OVERHEAD: Final = 100  # the fixed cost of one search, as the number of bytes that could be searched in that time
 # Without the engine a megabyte takes 20 ms, and 1 ms more for each value (x86-64, CPython 3.11).
@@ -81,7 +81,7 @@ def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     """The forms to mask; on Windows also in the legacy encodings that cmd.exe and Python, say, use for pipes."""
     forms = [*list_masked_forms(values)]
     if sys.platform == "win32":
-        from ..transports.supervision.windows_streams import encode_in_code_pages
+        from ..system.supervision.windows_streams import encode_in_code_pages
 
         for name, value in values.items():
             for encoded in encode_in_code_pages(value):
@@ -124,7 +124,7 @@ class MaskEngine:
     __slots__ = ("_database", "_found", "_note")
 
     def __init__(self, pieces: Sequence[SearchPattern]) -> None:
-        from ..scan.vectorscan import compile_patterns
+        from ..matching.vectorscan import compile_patterns
 
         added = [_make_filler(number) for number in range(_MIN_PATTERNS - len(pieces))]
         expressions = [piece.expression for piece in (*pieces, *added)]

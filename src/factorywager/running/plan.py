@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
+from ..cli.project import current
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
 from ..model.settings import BROKER, PROFILE
-from ..project import current
+from .child_environment import ChildEnvironment, EnvironmentRequest, prepare_environment
 from .environment import encode_name, read_own_environment
-from .preparation import ChildEnvironment, EnvironmentRequest, prepare_environment
 from .recording import OriginTracker
 from .references import find_references, find_unresolved_in_dotenv
 
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ..model import Ref
+    from ..project.delivery_record import VariableOrigin
     from ..project.manifest.compiled import DeliveryFile
     from ..project.project import Project
-    from ..project.record import VariableOrigin
     from .declared import DeclaredValues
     from .resources import RunResources
 
@@ -136,7 +136,7 @@ def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: M
     can name them.
     """
     from ..formats.dotenv import read_values
-    from ..transports.files.reading import read_regular_file
+    from ..system.files.reading import read_regular_file
 
     request, broker = resources.request, resources.broker
     variables = dict(parent)
@@ -309,7 +309,7 @@ def _prepare(
     """The environment, and the configuration file that npm gets if the command is npm."""
     session, broker, name = resources.session, resources.broker, os.path.basename(argv[0])
     if name in _NPM:
-        from .tool_files import find_unneeded_logins, list_npm_references  # costs 2 ms
+        from .npm_credentials import find_unneeded_logins, list_npm_references  # costs 2 ms
 
         of_tool = list_npm_references(parent)
         parent = {**parent, **of_tool}
@@ -328,7 +328,7 @@ def _prepare(
         prepared = broker.route_environment(name, prepared, parent)
     if name not in _NPM:
         return prepared, None
-    from .tool_files import build_global_npmrc, replace_with_placeholders
+    from .npm_credentials import build_global_npmrc, replace_with_placeholders
 
     if wanted.given is not None:
         prepared = session.run(replace_with_placeholders(prepared))

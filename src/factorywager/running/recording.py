@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ..model.reference import SCHEME
 from ..model.settings import DELIVERED, HOOK_STATE
-from ..project.record import DECLARED, EXTENDED_VARIABLES, GIVEN, SETTING, VariableOrigin
+from ..project.delivery_record import DECLARED, EXTENDED_VARIABLES, GIVEN, SETTING, VariableOrigin
 from .environment import encode_name, read_own_environment
 
 if TYPE_CHECKING:
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
     from ..model.settings import Settings
     from ..project.project import Project
+    from .child_environment import ChildEnvironment
     from .declared import DeclaredValues
-    from .preparation import ChildEnvironment
 
 
 class OriginTracker:

@@ -51,7 +51,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
     .. versionadded:: 1.4
     """
     from ..formats.dotenv import find_commented_references, read_values
-    from ..transports.files.reading import decode_file_text, read_regular_file
+    from ..system.files.reading import decode_file_text, read_regular_file
 
     try:
         text = read_regular_file(".env", 1 << 20)
@@ -60,7 +60,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
         return [], []
     commented = [each.key for each in find_commented_references(text) if each.key not in values]
     if commented:
-        from ..project.folders import find_folder_service
+        from ..project.folder_services import find_folder_service
         from ..project.location import get_current_directory
 
         if find_folder_service(get_current_directory(), above=False) is None:  # a person has made the comments

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Protocol
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
 from ..model.wsl import is_wsl, share_with_windows
-from ..project.record import write_record
-from ..transports.launch import Program
+from ..project.delivery_record import write_record
+from ..system.launch import Program
 from .environment import encode_name, respell_names
 
 if TYPE_CHECKING:
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from ..project.manifest.compiled import Declaration, DeliveryFile, Manifest
     from ..project.project import Project
     from ..project.resolver import Resolver
-    from ..transports.supervision.files import MemoryFiles
-    from ..transports.supervision.private_folder import ValueFiles
+    from ..system.supervision.files import MemoryFiles
+    from ..system.supervision.private_folder import ValueFiles
+    from .child_environment import ChildEnvironment
     from .declared import DeclaredValues
     from .lease_renewal import LeaseRenewal
     from .plan import CommandInput, RunPlan
-    from .preparation import ChildEnvironment
     from .watch import RunWatch
 
 
@@ -168,11 +168,11 @@ class RunResources:
             if needs_name or self.request.contain or not hasattr(os, "memfd_create"):
                 self.open_folder(variables)
             else:
-                from ..transports.supervision.files import MemoryFiles
+                from ..system.supervision.files import MemoryFiles
 
                 self.value_files = MemoryFiles()
         if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
-            from ..leases.leases import LeaseManager
+            from ..addons.leases.leases import LeaseManager
             from .lease_renewal import LeaseRenewal
 
             leases = LeaseManager(self.session.operations, os.environ, self.session.output.warning)
@@ -185,7 +185,7 @@ class RunResources:
         """Open a folder for the files of these variables, unless they have a place."""
         if self.value_files is not None:
             return
-        from ..transports.supervision.private_folder import open_private_folder
+        from ..system.supervision.private_folder import open_private_folder
 
         self.value_files = open_private_folder(
             os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason)
@@ -199,7 +199,7 @@ class RunResources:
         if is_wsl() and not self.request.contain:
             environment |= _share_with_windows(given, environment, paths)
         if given.of_npm is not None:
-            from .tool_files import serve_global_npmrc
+            from .npm_credentials import serve_global_npmrc
 
             self.npm_files = serve_global_npmrc(
                 given.argv[0], environment, given.of_npm, self.npm_files, inherited=becomes_it
@@ -260,7 +260,7 @@ def _may_be_windows_program(name: str) -> bool:
         return False
     from shutil import which
 
-    from ..transports.files.modes import ignores_modes
+    from ..system.files.modes import ignores_modes
 
     path = which(name) or name
     return os.path.realpath(path).lower().endswith(".exe") or ignores_modes(path)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Final
 
 from ..model.settings import BROKER
-from ..transports.files.reading import read_regular_file
+from ..system.files.reading import read_regular_file
 
 _OPEN_TIMEOUT: Final = 0.5  # seconds for a reader's open(2) to return; another user's process is never found
 _POLL_INTERVAL: Final = 0.005

@@ -6,12 +6,12 @@ import os
 from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError, ArgumentValueError, NotFoundError
-from ..model.references import find_references as list_references
-from ..model.references import replace_references
+from ..model.embedded_references import find_references as list_references
+from ..model.embedded_references import replace_references
 from ..model.settings import PREFIX, is_behind_broker
+from .child_environment import ChildEnvironment
 from .environment import build_environment, encode_name
 from .plan import CommandInput, RunPlan
-from .preparation import ChildEnvironment
 from .recording import OriginTracker
 from .references import find_references, resolve_references
 

@@ -6,19 +6,19 @@ import sys
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ..transports.launch import NotStartedError
+from ..system.launch import NotStartedError
 
 if sys.platform == "win32":
-    from ..transports.supervision.windows_supervisor import WindowsSupervisor as Supervisor
+    from ..system.supervision.windows_supervisor import WindowsSupervisor as Supervisor
 else:
-    from ..transports.supervision.child import exit_like_child
-    from ..transports.supervision.supervisor import Supervisor
+    from ..system.supervision.child import exit_like_child
+    from ..system.supervision.supervisor import Supervisor
 
 if TYPE_CHECKING:
-    from ..transports.launch import Program
+    from ..system.launch import Program
+    from .child_environment import ChildEnvironment
     from .masking import OutputMasking
     from .plan import CommandInput
-    from .preparation import ChildEnvironment
     from .resources import RunResources
 
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from ..errors import PlatformError
 from ..flow import Deadline
-from ..transports.processes import Command, RunProcess, find_program
+from ..system.processes import Command, RunProcess, find_program
 
 
 def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: Mapping[str, str] = os.environ) -> str:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final, Generic, TypeVar
 from ..errors import ArgumentValueError, FactoryWagerError, StoreError
 from ..flow.blocking import run
 from ..model.named_tuple import NamedTuple
-from ..transports.supervision.child import start_background_thread
+from ..system.supervision.child import start_background_thread
 
 if TYPE_CHECKING:
     from ..operations import Operations

@@ -1,1 +1,1 @@
-"""Search files, git, archives, logs and processes for copies of stored values, and report them."""
+"""The public import path of `scan.scan`. The code is in ``addons/scan``."""

@@ -172,7 +172,7 @@ def format_default_command(store: str, settings: Settings) -> str:
 
 def describe_fallback(reason: str, settings: Settings) -> str:
     """Return the warning that the vault is used because there is no keyring."""
-    from .surroundings import detect_host_environments
+    from .host_environment import detect_host_environments
 
     text = (
         f"no system keyring is available ({reason}); using the encrypted vault in {default_home(settings)}. "
@@ -199,7 +199,7 @@ def _is_final(record: str | None) -> bool:
 def _lacks_bus_variables() -> bool:
     if sys.platform != "linux":
         return False
-    from ..transports.bus.address import find_user_runtime
+    from ..system.bus.address import find_user_runtime
 
     return find_user_runtime() is not None
 
@@ -252,7 +252,7 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from ..transports.files.private import check_can_make_directory, create_atomically, discard, make_directory
+    from ..system.files.private import check_can_make_directory, create_atomically, discard, make_directory
 
     if not is_remembered(Settings({"flag": {"home": home}})):
         check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
@@ -263,8 +263,8 @@ def _write_record(home: str, record: str) -> None:
 
 def _write_plain_records(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
-    from ..transports.bus.address import USER_BUS_MARK, needs_user_bus_mark
-    from ..transports.files.private import create_atomically
+    from ..system.bus.address import USER_BUS_MARK, needs_user_bus_mark
+    from ..system.files.private import create_atomically
 
     home = default_home_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):

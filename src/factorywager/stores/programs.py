@@ -9,7 +9,7 @@ from typing import Final
 from ..flow import Deadline, Flow
 from ..model.home import user_home
 from ..model.settings import PREFIX
-from ..transports.processes import Command, ProcessResult, RunProcess, find_program
+from ..system.processes import Command, ProcessResult, RunProcess, find_program
 
 _MAX_OUTPUT_SIZE: Final = 16 << 20  # bytes that a program may print
 _WITHHELD: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs

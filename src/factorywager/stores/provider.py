@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ..formats.age.plugins import PluginIdentity, PluginRecipient
     from ..model import Secret
     from ..model.settings import Settings
-    from ..transports.age_plugin import AgePlugin
+    from ..system.age_plugin import AgePlugin
     from .aws.parameters import ParameterStore
     from .azure.store import AzureStore
     from .conjur.store import ConjurStore
@@ -150,7 +150,7 @@ def _open_vault(settings: Settings) -> Store:
 
 def _open_openbao(settings: Settings) -> Store:
     from .fields import FieldsStore
-    from .openbao.place import UNVERSIONED
+    from .openbao.location import UNVERSIONED
 
     place = find_store_address("openbao", settings)
     if place.endswith(UNVERSIONED):

@@ -9,7 +9,7 @@ from typing import Final, Generic, Protocol, TypeVar, runtime_checkable
 
 from ..errors import ConflictError, StoreError
 from ..flow import Deadline, Flow, Lock, Pause, Work, blocking
-from ..flow.together import FlowResult, Gather
+from ..flow.gather import FlowResult, Gather
 from ..model import Info, Ref, Secret
 from .abilities import no_version
 from .store import PLAIN, Options, Terms

@@ -11,7 +11,7 @@ from ..errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from ..flow import Deadline, Flow
 from ..model import Info, Ref
 from ..model.named_tuple import NamedTuple
-from ..transports.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
+from ..system.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
 from .remote import Throttle, send_with_retries
 from .store import Terms
 

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from ..errors import StoreError
     from ..model import Info
     from .abilities import Diagnosis, Watch
+    from .full_entry import FullEntry
     from .snapshots import Snapshot
     from .vault.store import VaultStore
-    from .whole import FullEntry
 
 # Abilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
 _UNCHANGED: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
@@ -85,7 +85,7 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from ..transports.files.private import create_atomically, make_directory, remove
+        from ..system.files.private import create_atomically, make_directory, remove
 
         if to_vault:
             make_directory(self.directory)
@@ -184,7 +184,7 @@ class SplitKeyring:
     def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""
         from .abilities import Former
-        from .whole import FullEntry
+        from .full_entry import FullEntry
 
         def replace(old: FullEntry | None, new: FullEntry) -> FullEntry:
             assert new.present is not None

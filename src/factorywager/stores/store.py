@@ -190,8 +190,8 @@ if not TYPE_CHECKING:
     def __getattr__(name):
         """Resolve the names that this module exported in version 1.3."""
         if not name.startswith("_"):
-            from . import earlier
+            from . import legacy
 
-            if name in earlier.__all__:
-                return getattr(earlier, name)
+            if name in legacy.__all__:
+                return getattr(legacy, name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -110,7 +110,7 @@ def _guard(refuse: Callable[[str], NoReturn], stack: ExitStack) -> None:
     """Close every way from this process to an OS store."""
     from ..stores.credential_manager import advapi
     from ..stores.keychain.frameworks import Frameworks
-    from ..transports.bus.requests import BusCall, ConnectBus
+    from ..system.bus.requests import BusCall, ConnectBus
 
     async def refuse_awaited(*_: Any) -> NoReturn:
         refuse("the session bus")

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.transports import keyctl
+from factorywager.system import keyctl
 from harness.brokered import API, OTHER, Shop
 from harness.command_line import Done
 from harness.contained import KEY

@@ -17,7 +17,7 @@ from uuid import uuid4
 import pytest
 
 from factorywager.errors import PlatformError
-from factorywager.transports import descendants, processes
+from factorywager.system import descendants, processes
 from harness.brokered import Shop
 from harness.parts import require
 from harness.process import PATIENCE, eventually

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 import pytest
 
-from factorywager.broker.runtimes import DIRECTORY
+from factorywager.addons.broker.runtimes import DIRECTORY
 from harness.brokered import _WHEEL, _wheel
 from harness.client_table import SDKS, ClientTable
 from harness.conda import install_programs

@@ -13,7 +13,7 @@ from ..results import Result
 from ..session import Session
 
 if TYPE_CHECKING:
-    from ...health.commands.documents import Program
+    from ...addons.diagnostics.commands.documents import Program
     from ...model.build import Build
 
 _GIT_TIMEOUT: Final = 10  # seconds
@@ -52,7 +52,7 @@ def _describe_build(build: Build) -> str:
 
 def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
     from ...flow.request import Deadline
-    from ...transports.processes import Command, RunProcess, find_program
+    from ...system.processes import Command, RunProcess, find_program
 
     try:
         finished = RunProcess(

@@ -12,7 +12,7 @@ from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
 from ..output import escape_text, fit_line
-from .turns import lock_prompts
+from .prompt_lock import lock_prompts
 
 if TYPE_CHECKING:
     from .unix import Terminal

@@ -9,7 +9,7 @@ from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongErr
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import find_value_span, read_into
+from ...system.files.descriptor import find_value_span, read_into
 
 if TYPE_CHECKING:
     from ..session import Session

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from ...flow import Abandonable, Deadline
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import open_terminal
-from .typed import InputBuffer
+from ...system.files.descriptor import open_terminal
+from .input_buffer import InputBuffer
 from .windows_console import enable_raw_input, read_unit, write_utf8
 
 _BACKSPACE, _CTRL_C, _CTRL_Z = "\b", "\x03", "\x1a"  # Ctrl-C and Ctrl-Z come as keys

@@ -52,7 +52,7 @@ class Redactor:
 
     def add(self, values: Mapping[str, str | Secret]) -> None:
         """Mask these values too."""
-        from ...matching.hidden import list_masked_forms
+        from ...matching.masked_forms import list_masked_forms
         from ...matching.masker import Masker, PurePythonFinder
 
         for name, value in values.items():

@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...cli.project import current
 from ...errors import FactoryWagerError
 from ...model.ref import entry_name
 from ...model.reference import is_reference
-from ...project import current
-from ...project.other_names import select_own_spellings
+from ...project.legacy_names import select_own_spellings
 from ...project.value_files import ValueFile
 from ..selection import (
     ChosenValue,

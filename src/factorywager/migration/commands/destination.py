@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...cli.project import current
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
-from ...project import current, folders
+from ...project import folder_services
 from ...project.dotenv.file_names import parse_profile
 from ...project.location import may_have_project
 from ...project.manifest_file import find_manifest_in
@@ -17,15 +18,15 @@ from ...project.needs.declaration_drafts import DeclarationDrafts
 from ...project.needs.initial import name_subproject_service
 from ...project.outcome import wipe_outcomes
 from ..importing.finding import may_include
-from ..project import ProjectServices, find_common_folder, is_settings_folder
+from ..project_services import ProjectServices, find_common_folder, is_settings_folder
 from ..selection import find_tool_service
 from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...ledger.journal import Journal
     from ...project.project import Project
     from ...project.value_files import ValueFile
+    from ...records.journal import Journal
     from ..notes import FileNote
     from .migrate import Options
 
@@ -102,7 +103,9 @@ def find_destination(
         for source in sources:
             drafts.add_value_file(source, example=False)
         referred = drafts.guess_service()  # where references in the files lead already: `init` chooses it, too
-        is_loose = {referred, services.earlier} <= {None, shared} and folders.find_folder_service(folder) is None
+        is_loose = {referred, services.earlier} <= {None, shared} and folder_services.find_folder_service(
+            folder
+        ) is None
         if is_loose and not options.declare and services.own is not None:
             hint = _advise_on_conflict(folder, here, is_new=services.earlier is None)
             own_service = MigrationDestination(

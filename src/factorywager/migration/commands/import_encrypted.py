@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.output import adapt_program_name, escape_text
 from ...cli.results import Result
-from ...cli.spans import format_iso_seconds
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
+from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
 from ...model.plurals import format_count
-from ...project.decrypting import decrypt_file
+from ...project.sops_decryption import decrypt_file
 from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
 from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat

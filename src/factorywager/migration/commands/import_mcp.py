@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 from ...cli.output import adapt_program_name, escape_text
 from ...cli.program_path import locate_program
 from ...cli.results import Result
-from ...cli.spans import format_iso_seconds
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
+from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...transports.git import read_committed_file
+from ...system.git import read_committed_file
 from ..importing.cautions import join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program

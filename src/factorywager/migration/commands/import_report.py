@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.output import adapt_program_name, escape_text
 from ...cli.results import Result
-from ...cli.spans import format_iso_seconds
 from ...cli.statuses import EXIT_FOUND
+from ...cli.times import format_iso_seconds
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import FoundValue
-from ...ledger.fingerprints import SHOWN_DIGITS
 from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.layout import DotenvLayout
-from ...transports.git import read_committed_file
+from ...records.fingerprints import SHOWN_DIGITS
+from ...system.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
 from ..importing.choosing import COMMITTED, ImportCandidate
@@ -27,7 +27,7 @@ from ..importing.gathering import find_other_files
 from ..importing.plaintext import describe_leftovers
 from ..importing.reading import LineReading
 from ..selection import STRAY_SECRET, find_secret_reason
-from ..starts import find_start_command
+from ..start_command import find_start_command
 from ..transaction import MigrationProgress
 from ..unparsed import find_unparsed_secrets
 from .labels import describe_skip

@@ -31,14 +31,14 @@ from ...cli.terminal import progress as line
 from ...cli.terminal.secret_input import read_password
 from ...errors import ArgumentValueError
 from ...flow import Deadline
-from ...ledger.journal import Stage
 from ...model import Ref, standard_names
 from ...model.ref import validate_name
 from ...project import value_files
-from ...project.folders import plan_service_record
+from ...project.folder_services import plan_service_record
 from ...project.value_files import ValueFile
+from ...records.journal import Stage
 from .. import runs
-from ..leftovers import list_unknown_drafts
+from ..leftover_drafts import list_unknown_drafts
 from ..migrations import MigrationJob, Migrator, reject_interrupted
 from ..ownership import find_entries_of_other_folders
 from ..plan import FileTreatment
@@ -60,8 +60,8 @@ from .runs import (
 )
 
 if TYPE_CHECKING:
-    from ...ledger.journal import Journal
     from ...project.manifest_file import ManifestChange
+    from ...records.journal import Journal
     from ..notes import FileNote
     from .documents import Forgotten, Migrated, MigrationRuns, Reverted
 
@@ -407,7 +407,7 @@ def _read_sources(session: Session, options: Options) -> list[ValueFile]:
 
 def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile:
     from ...model.shell import quote_argument
-    from ...project.decrypting import decrypt_file
+    from ...project.sops_decryption import decrypt_file
 
     given = quote_argument(source.given or "")
     hint = f"run `fw import {given}` to set up the project, or `fw migrate {given}` to only copy the values"

@@ -29,8 +29,8 @@ _TOOLS: Final = {
 
 def find_helper_tool(source: ValueFile) -> str | None:
     """The tool that reads a file, if it can ask the store instead of this very file."""
+    from ...addons.integrations.setup.files import tool_paths
     from ...model.home import user_home
-    from ...tools.integrations.files import tool_paths
 
     tool = None if source.format is None else _TOOLS.get(source.format.name)
     return tool if tool is not None and user_home() is not None and source.path in tool_paths(tool) else None
@@ -51,8 +51,8 @@ def offer_credential_helpers(session: Session, read: list[ValueFile]) -> list[Va
         if tool is None or not session.prompts.confirm(question):
             left.append(source)
             continue
-        from ...tools.commands.integrate import describe_verifications, make_unverified_prompt
-        from ...tools.integrations.integrations import Integrations
+        from ...addons.integrations.commands.integrate import describe_verifications, make_unverified_prompt
+        from ...addons.integrations.setup.integrations import Integrations
 
         integrations = Integrations(
             session.operations,
@@ -157,7 +157,7 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
 def _warn_of_mentions(output: Output, path: str, given: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
     from ...model.home import user_home
-    from ...transports.repositories import find_worktree_root
+    from ...system.repositories import find_worktree_root
     from ..importing.cautions import describe_mentions
     from ..importing.readers import RepositorySurvey
 

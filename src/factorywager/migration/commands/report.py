@@ -7,17 +7,17 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from ...cli.project import current
 from ...cli.results import Result, Table
-from ...cli.spans import format_iso_seconds
 from ...cli.statuses import EXIT_FOUND
+from ...cli.times import format_iso_seconds
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
-from ...ledger.fingerprints import SHOWN_DIGITS
 from ...model.shell import quote_argument
-from ...project import current
-from ...project.folders import list_current_services
+from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
-from ...transports.git import read_committed_file
+from ...records.fingerprints import SHOWN_DIGITS
+from ...system.git import read_committed_file
 from ..plan import FileTreatment
 from ..runs import belongs_to_folder, get_real_cwd
 from ..selection import find_secret_reason, list_sources
@@ -28,7 +28,7 @@ from .starts import StartAdvice
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...ledger.journal import Journal
+    from ...records.journal import Journal
     from ..notes import FileNote
     from ..plan import MigrationPlan, MigrationStep
     from ..selection import SkippedValue

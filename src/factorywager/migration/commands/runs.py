@@ -6,17 +6,17 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import format_iso_seconds
+from ...cli.times import format_iso_seconds
 from ...errors import NotFoundError
-from ...ledger.journal import Stage
+from ...records.journal import Stage
 from ..checkout import find_checkout
-from ..leftovers import list_remaining_drafts
+from ..leftover_drafts import list_remaining_drafts
 from ..moves import find_moves, select_own
 from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...ledger.journal import Journal
+    from ...records.journal import Journal
     from ..notes import FileNote
     from ..undo_entries import UndoneItem
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted

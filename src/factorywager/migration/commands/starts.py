@@ -8,14 +8,14 @@ from collections.abc import Iterator, Sequence
 from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...cli.project import current
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.shell import quote_argument
-from ...project import current
 from ...project.dotenv.file_names import parse_profile
 from ..plan import FileTreatment
+from ..start_command import find_start_command
 from ..starting.edits import SuggestedEdit, find_edits
 from ..starting.files import SERVED_FILE
-from ..starts import find_start_command
 
 if TYPE_CHECKING:
     from ...cli.session import Session

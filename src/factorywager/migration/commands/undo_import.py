@@ -16,16 +16,16 @@ from ...model.ref import entry_name
 from ...project.dotenv.file_names import is_dotenv_name
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.inventory import take_inventory
-from ...transports.repositories import find_worktree_root
+from ...system.repositories import find_worktree_root
 from .. import notes
 from ..checkout import Checkout, find_checkout, open_resolver
 from ..config_write_back import plan_config_write_back, read_config_files
-from ..mark_values import StandInValues
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
 from ..migrations import Migrator
 from ..moves import find_moves, select_own
 from ..runs import MigrationSelector, belongs_to_folder, get_real_cwd, list_known_paths
+from ..stand_in_values import StandInValues
 from ..undo_entries import DryRunState
 from ..write_back import FileWithStandIns, StoredEntry, WriteBack, mark_outdated, plan_write_back, read_dotenvs
 from .runs import ask_for_migration
@@ -34,7 +34,7 @@ from .undo_report import UndoReport
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
-    from ...ledger.journal import Journal
+    from ...records.journal import Journal
     from ..importing.readers import RepositorySurvey
     from ..notes import FileNote
     from .documents import UndoneImport

@@ -17,7 +17,7 @@ from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...ledger.journal import Journal
+    from ...records.journal import Journal
     from ..notes import FileNote
     from ..undo_entries import UndoneItem
     from ..write_back import FileWithStandIns, StoredEntry, WriteBack

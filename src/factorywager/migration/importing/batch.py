@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import FactoryWagerError, LockedError
 from ...flow.progress import OnProgress
 from ...project.dotenv.layout import DotenvLayout, is_within
-from ...project.folders import plan_service_record
+from ...project.folder_services import plan_service_record
 from ..migrations import MigrationJob, Migrator
 from ..plan import FileTreatment, PrecomputedEdit
 from ..runs import MigrationSelector

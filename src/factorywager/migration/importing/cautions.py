@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import find_literal_readers, list_needing_preload
 from ...project.dotenv.layout import DotenvFile, DotenvLayout, is_within
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
-from ...project.dotenv.setters import list_setter_warnings
 from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:

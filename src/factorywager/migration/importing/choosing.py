@@ -13,7 +13,7 @@ from ...model.reference import is_reference
 from ...project.dotenv.file_names import LOCAL_SUFFIX
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
-from ...transports.files.reading import decode_file_text
+from ...system.files.reading import decode_file_text
 from ..selection import ChosenValue, classify_value, list_skipped_values
 from .onepassword import OP_REASON, OpValue
 from .reading import ImportFile, LineReading, has_own_secret, read_line

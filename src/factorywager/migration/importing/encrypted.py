@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...cli.secrets.declaration_rules import find_value_problem
 from ...errors import ArgumentValueError, ConflictError
 from ...formats import sops
 from ...model import Secret
@@ -16,16 +17,15 @@ from ...model.op_references import has_op_reference
 from ...model.ref import entry_name
 from ...model.reference import is_reference
 from ...model.shell import quote_argument
-from ...project.demands import find_value_problem
 from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.layout import DotenvFile
-from ...project.folders import plan_service_record
-from ...project.manifest import delivered
+from ...project.folder_services import plan_service_record
+from ...project.manifest import conversion
 from ...project.needs.declaration_drafts import is_declarable
 from ..migrations import MigrationJob
 from ..plan import FileTreatment, PrecomputedEdit
 from ..selection import ChosenValue
-from .entries import EntryNamer
+from .entry_names import EntryNamer
 from .manifests import declare_variables
 from .verifying import check_stored
 
@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from ...flow import Flow
     from ...formats.found import FoundValue
     from ...operations import Operations
-    from ...project.decrypting import DecryptedFile
     from ...project.manifest_file import ManifestChange
+    from ...project.sops_decryption import DecryptedFile
     from ...project.value_files import ValueFile
     from .choosing import ImportSelection
     from .targets import ImportTarget
@@ -172,7 +172,7 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
         return None if declaration.default == "" else "it is empty, and the store cannot hold an empty value"
     if (
         target.project.manifest.find_writable_source(declaration) is None
-        or not delivered.is_delivered_as_stored(declaration)
+        or not conversion.is_delivered_as_stored(declaration)
         or declaration.file
     ):
         return "factorywager.toml declares a different source or delivery method for it"

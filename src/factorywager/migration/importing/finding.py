@@ -16,9 +16,9 @@ from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
 from ...project.dotenv.layout import MAX_DOTENV_BYTES, is_within
 from ...project.location import USUAL_DOTENV
 from ...project.manifest_file import find_manifest_in
-from ...transports.files.reading import read_regular_file
-from ...transports.git import read_committed_file
-from ...transports.repositories import find_worktree_root, list_search_path
+from ...system.files.reading import read_regular_file
+from ...system.git import read_committed_file
+from ...system.repositories import find_worktree_root, list_search_path
 from .readers import is_project_folder
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from ...project.dotenv.lines import make_reference
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.values import is_sample, list_used_variables
 from ...project.manifest_file import ManifestChange
-from ...transports.git import read_committed_file
+from ...system.git import read_committed_file
 from ..drafts import read
 from .rewriting import replace_lines
 

@@ -7,14 +7,14 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...cli.secrets.declaration_rules import find_value_problem
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
-from ...project.demands import find_value_problem
 from ...project.dotenv.forms import choose_form
 from ...project.dotenv.loaders import LOADERS
 from ...project.dotenv.values import collect_dependencies
-from ...project.manifest import delivered
-from ...transports.launch import MAX_TEXT_LENGTH
+from ...project.manifest import conversion
+from ...system.launch import MAX_TEXT_LENGTH
 from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def _check_manifest(candidate: ImportCandidate, target: ImportTarget) -> Iterato
         return
     is_stored = target.project.manifest.find_writable_source(
         declaration
-    ) is not None and delivered.is_delivered_as_stored(declaration)
+    ) is not None and conversion.is_delivered_as_stored(declaration)
     is_text = not candidate.is_template and "\0" not in candidate.found.value
     if not is_stored or declaration.file is not None:
         yield "factorywager.toml declares a different source or delivery method for it"

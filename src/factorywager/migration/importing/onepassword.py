@@ -86,7 +86,7 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
         AuthenticationError: it is signed out, or the user did not authorize it.
         NotFoundError, CorruptError, PlatformError, DeadlineError: a reference cannot be read.
     """
-    from ...transports.user_programs import is_installed, run_user_program
+    from ...system.user_programs import is_installed, run_user_program
 
     if not is_installed("op"):
         raise UnavailableError(

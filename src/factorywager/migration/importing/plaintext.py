@@ -19,8 +19,8 @@ from ...project import value_files
 from ...project.dotenv.file_names import is_copy
 from ...project.dotenv.values import is_sample
 from ...project.location import USUAL_DOTENV
-from ...transports.git import read_committed_file
-from ...transports.repositories import find_worktree_root
+from ...system.git import read_committed_file
+from ...system.repositories import find_worktree_root
 from ..selection import find_secret_reason
 from ..unparsed import find_unparsed_secrets
 from .cautions import join_names

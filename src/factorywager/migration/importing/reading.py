@@ -11,7 +11,7 @@ from ...formats.classification import judge_value
 from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.dotenv.values import list_used_variables
-from .spelling import parse_written_value, reads_line
+from .value_syntax import parse_written_value, reads_line
 
 if TYPE_CHECKING:
     from ...formats.found import FoundValue

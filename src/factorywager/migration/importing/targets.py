@@ -16,15 +16,15 @@ from ...project.manifest_file import ManifestFile, find_manifest_in
 from ...project.needs.declaration_drafts import DeclarationDrafts
 from ...project.needs.initial import name_subproject_service
 from ...project.project import Project, load_project
-from ..project import ProjectServices
+from ..project_services import ProjectServices
 from .finding import is_app, may_include
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...ledger.journal import Journal
     from ...project.manifest.compiled import Declaration
     from ...project.value_files import ValueFile
+    from ...records.journal import Journal
     from ..notes import FileNote
 
 

@@ -16,9 +16,9 @@ from ...project.dotenv.lines import index_lines
 from ...project.dotenv.loaders import LOADERS
 from ...project.inheritance import InheritedEnvironment
 from ...project.outcome import ValueStatus, reveal_and_wipe
-from ...transports.files.reading import decode_file_text
+from ...system.files.reading import decode_file_text
 from ..checkout import open_resolver
-from .entries import UNREAD_VALUE
+from .entry_names import UNREAD_VALUE
 from .targets import find_project
 
 if TYPE_CHECKING:

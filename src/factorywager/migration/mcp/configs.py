@@ -17,8 +17,8 @@ from ...formats.json_editing import edit_values, load_json
 from ...formats.names import make_display_key
 from ...model.home import user_home
 from ...project.value_files import MAX_FILE_BYTES
-from ...transports.files.reading import read_regular_file
-from ...transports.repositories import find_worktree_root
+from ...system.files.reading import read_regular_file
+from ...system.repositories import find_worktree_root
 
 OTHER_AGENT: Final = "agent"
 

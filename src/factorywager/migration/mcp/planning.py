@@ -18,7 +18,7 @@ from ...project.value_files import ValueFile
 from ..importing.targets import find_project
 from ..migrations import MigrationJob
 from ..plan import FileTreatment, PrecomputedEdit
-from ..project import ProjectServices
+from ..project_services import ProjectServices
 from ..selection import ChosenValue
 from .configs import McpConfig
 from .tokens import McpToken, find_server_path

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ...formats.json_text import blank_comments
 from ...formats.yaml_tree import decode_yaml
-from ...transports.files.reading import read_regular_file
+from ...system.files.reading import read_regular_file
 
 _MAX_BYTES: Final = 1 << 20  # no file written by hand is larger
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
-from ...transports.files.descriptor import is_link
-from ...transports.files.reading import decode_file_text, read_regular_file
+from ...system.files.descriptor import is_link
+from ...system.files.reading import decode_file_text, read_regular_file
 from ..manifest.compiled import DEFAULT_PROFILE
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
@@ -146,7 +146,7 @@ class DotenvLayout:
     @cached_property
     def is_adopted(self) -> bool:
         """Whether this checkout was imported or set up, unlike that of a CI job."""
-        from ..folders import find_folder_service
+        from ..folder_services import find_folder_service
         from .header import HEADER
 
         is_marked = any(
@@ -225,7 +225,7 @@ class DotenvLayout:
                 self._sources[path] = read_source(path)
         if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
             return []
-        from .setters import has_default, may_set_defaults
+        from .defaults import has_default, may_set_defaults
 
         directory = self.table.directory
         return [
@@ -274,8 +274,8 @@ class DotenvLayout:
 
     @cached_property
     def _tests(self) -> list[str]:
+        from .defaults import may_set_defaults
         from .modes import is_test_path
-        from .setters import may_set_defaults
 
         paths = (path for path in self._nearby if may_set_defaults(path) and is_within(path, self.table.directory))
         return list(islice((path for path in paths if is_test_path(path, self.table.directory)), _MAX_SOURCE_FILES))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import BestPracticeWarning, warn
 from ...formats.dotenv import read_values
-from ...transports.files.reading import read_regular_file
+from ...system.files.reading import read_regular_file
 from .delivery import DeliveryRequest, DotenvDelivery
 from .layout import MAX_DOTENV_BYTES, is_within
 from .values import needs_op

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from ...transports.files.reading import read_regular_file
+from ...system.files.reading import read_regular_file
 
 TEST: Final = "test"
 

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...model.home import state_directory
-from ...transports.files.lock import acquire
-from ...transports.files.private import make_directory
-from ...transports.files.reading import read_regular_file
-from ...transports.git import read_committed_file
+from ...system.files.lock import acquire
+from ...system.files.private import make_directory
+from ...system.files.reading import read_regular_file
+from ...system.git import read_committed_file
 from ..manifest_file import ManifestChange
 from .layout import MAX_DOTENV_BYTES, is_within
 from .lines import index_lines, make_reference

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...model import Secret
 from ...model.reference import is_reference
-from ...transports.repositories import find_worktree_root
+from ...system.repositories import find_worktree_root
 from ..location import get_current_directory
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes

@@ -198,7 +198,7 @@ class VariableRouter:
         """The file with a default that this command applies, because it runs tests."""
         if "test" not in self.modes or not (paths := self._list_setters(layout, name)):
             return None
-        from .setters import applies_to_tests
+        from .defaults import applies_to_tests
 
         return next((path for path in paths if applies_to_tests(path, layout.table.directory)), None)
 

@@ -108,7 +108,7 @@ def read_settings(
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:
     """A file as python-dotenv reads it, for the spellings on which loaders differ."""
     from ...formats.dotenv import read_values
-    from ...transports.files.reading import read_regular_file
+    from ...system.files.reading import read_regular_file
 
     references = {line.text: environment.get(name, "") for name, line in file.lines.items() if line.form == "reference"}
     with suppress(OSError):

@@ -23,10 +23,10 @@ from ...model.ref import entry_name, is_reserved
 from ...model.reference import is_reference, parse
 from ...model.standard_names import name_for_variable
 from ..dotenv.file_names import parse_profile
-from ..folders import find_folder_service
-from ..kinds.shapes import infer_type
+from ..folder_services import find_folder_service
+from ..kinds.inference import infer_type
 from ..value_files import ValueFile
-from .env_reads.use import VARIABLE_NAME, EnvRead, is_ambient_variable
+from .env_reads.env_read import VARIABLE_NAME, EnvRead, is_ambient_variable
 from .foreign_manifests import ForeignDeclaration
 
 _ORDER: Final = (

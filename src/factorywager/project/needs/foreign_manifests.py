@@ -11,7 +11,7 @@ from typing import Any, Final
 from ...errors import CorruptError
 from ...model.named_tuple import NamedTuple
 from ..manifest.tree import ValueTree, parse_manifest
-from .env_reads.use import VARIABLE_NAME
+from .env_reads.env_read import VARIABLE_NAME
 
 SECRETSPEC: Final = "secretspec.toml"
 FNOX: Final = "fnox.toml"

@@ -8,21 +8,21 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
+from ...addons.scan.exclusions import FWIGNORE, GITIGNORE, ScanRules
+from ...addons.scan.finding import Findings
 from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
 from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
-from ...scan.exclusions import FWIGNORE, GITIGNORE, ScanRules
-from ...scan.finding import Findings
-from ...transports.files.descriptor import is_link
-from ...transports.files.reading import read_regular_file
+from ...system.files.descriptor import is_link
+from ...system.files.reading import read_regular_file
 from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..manifest.compiled import Manifest
 from ..manifest.composing import list_inputs
 from .env_reads import compose
+from .env_reads.env_read import EnvRead, is_ambient_variable
 from .env_reads.languages import find_reader, is_compose
-from .env_reads.use import EnvRead, is_ambient_variable
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from .env_reads.use import VARIABLE_NAME
+from .env_reads.env_read import VARIABLE_NAME
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 
 VARLOCK: Final = ".env.schema"

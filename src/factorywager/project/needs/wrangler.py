@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from ...errors import CorruptError
 from ...formats.json_text import blank_comments
-from .env_reads.use import VARIABLE_NAME
+from .env_reads.env_read import VARIABLE_NAME
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 
 FILES: Final = ("wrangler.toml", "wrangler.json", "wrangler.jsonc")

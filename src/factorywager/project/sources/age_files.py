@@ -8,7 +8,7 @@ from typing import Final
 from ...errors import AuthenticationError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...transports.processes import Command, ProcessResult, RunProcess, find_program
+from ...system.processes import Command, ProcessResult, RunProcess, find_program
 
 AGE_HEADERS: Final = (b"age-encryption.org/v1", b"-----BEGIN AGE ENCRYPTED FILE-----")
 

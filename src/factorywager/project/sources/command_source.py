@@ -12,7 +12,7 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...transports.programs import ProjectCommandRunner
+    from ...system.programs import ProjectCommandRunner
 
 
 class CommandSource:

@@ -75,7 +75,7 @@ class FileSource:
         return SourceAnswer(values, failures)
 
     def _read_bytes(self, deadline: Deadline) -> bytes:
-        from ...transports.files.reading import FileKind, read_user_file
+        from ...system.files.reading import FileKind, read_user_file
 
         real, root = os.path.realpath(self._path), os.path.realpath(self._root)
         if os.path.commonpath([real, root]) != root and not self._allowed():

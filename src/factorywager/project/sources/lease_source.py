@@ -12,8 +12,8 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...leases.lease import AuthLookup, LeaseRecord
-    from ...leases.leases import LeaseManager
+    from ...addons.leases.lease import AuthLookup, LeaseRecord
+    from ...addons.leases.leases import LeaseManager
 
 
 class LeaseSource:

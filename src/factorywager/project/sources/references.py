@@ -8,8 +8,8 @@ from typing import Final
 from ...errors import CorruptError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
+from ...model.embedded_references import find_references, replace_references
 from ...model.reference import SCHEME, Reference
-from ...model.references import find_references, replace_references
 from ...operations import Operations
 from .bulk import ReferenceResults, build_not_found_error, read_references
 from .search import ChainLookup

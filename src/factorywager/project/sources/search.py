@@ -124,7 +124,7 @@ class ChainSearch:
             if not each.source.waits or len(waiting) == 1:
                 self._record_answer(each, (yield from self._read(each)))
         if len(waiting) > 1:
-            from ...flow.together import Gather
+            from ...flow.gather import Gather
 
             flows = [self._read(each) for each in waiting]
             for each, ended in zip(

@@ -20,8 +20,8 @@ from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource,
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
-    from ...leases.leases import LeaseManager
-    from ...transports.programs import ProjectCommandRunner
+    from ...addons.leases.leases import LeaseManager
+    from ...system.programs import ProjectCommandRunner
     from ..project import Project
     from .search import ChainLookup
 
@@ -241,13 +241,13 @@ class ProjectSources:
 
     def _create_programs(self, table: str, name: str) -> ProjectCommandRunner:
         """The programs that a manifest names, in its directory."""
-        from ...transports.programs import ProjectCommandRunner
+        from ...system.programs import ProjectCommandRunner
 
         directory = self._manifest.directory(table, name) or self._project.root
         return ProjectCommandRunner(directory, self._environment, self._allowed)
 
     def _open_file(self, name: str) -> Source:
-        from ...transports.repositories import find_worktree_root
+        from ...system.repositories import find_worktree_root
         from .file_source import FileSource
 
         path, root = self._project.locate_source_file(name), self._project.root
@@ -260,7 +260,7 @@ class ProjectSources:
         return FileSource(name, path, find_worktree_root(root) or root, self._environment, self._allowed, identity)
 
     def _open_lease(self, name: str, source_keys: Mapping[str, Any]) -> Source:
-        from ...leases.lease import ISSUERS, build_lease_record
+        from ...addons.leases.lease import ISSUERS, build_lease_record
         from ..manifest.policy import parse_duration
         from .lease_source import LeaseSource
 
@@ -316,9 +316,9 @@ class ProjectSources:
             raise ArgumentValueError(f"source {name} has the unknown kind {kind!r}", hint=hint)
         settings = self._settings or Settings.current()
         if kind == "team" and not find_store_address(kind, settings):
-            from ...stores.team import place
+            from ...stores.team import storage
 
-            where = place.format_store_name(self._project.directory)
+            where = storage.format_store_name(self._project.directory)
             if self._project.branch:  # the file is on that branch too, so no search finds it
                 where = f"{kind}://{self._project.root}"
             settings = settings.under(store=where)

@@ -85,7 +85,7 @@ class StoreSource:
         would get it, too.
         """
         from ...stores.spelling import ignores_case
-        from ..other_names import has_other_spelling
+        from ..legacy_names import has_other_spelling
 
         refs, variable = self.list_usual_refs(declaration), self._find_variable(declaration)
         for at, ref in enumerate(refs):
@@ -105,7 +105,7 @@ class StoreSource:
         return (yield from self.choose_new_ref(declaration))
 
     def _name_new(self, service: str, declaration: Declaration) -> Flow[Ref]:
-        from ..other_names import prefers_variable_names
+        from ..legacy_names import prefers_variable_names
 
         variable = self._find_variable(declaration)
         if variable and (yield from prefers_variable_names(self.operations, service)):
@@ -218,7 +218,7 @@ class StoreSource:
             with suppress(NotFoundError):
                 value = yield from read(operations, reference)
         else:
-            from ...tools.helpers.lookup import read_password
+            from ...addons.integrations.helpers.lookup import read_password
 
             value = yield from read_password(operations, foreign_entry)
             for entry in (yield from operations.list_foreign(foreign_entry)) if value is None else ():

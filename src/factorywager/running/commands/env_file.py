@@ -19,16 +19,16 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from ...cli.options import ScopedOptions, argument, flag, option, repeated
+from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, PlatformError
 from ...model.named_tuple import NamedTuple
-from ...project import current
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ...transports.supervision.named_pipe import NamedPipe
+    from ...system.supervision.named_pipe import NamedPipe
 
 _PIPE_LIMITS_NOTE = "python-decouple and Bun without --env-file ignore pipes; use --link for them"
 if not hasattr(os, "memfd_create"):  # which --link needs
@@ -55,7 +55,7 @@ def run(session: Session, options: Options) -> Result[None]:
         )
     import signal
 
-    from ...transports.git import reject_tracked
+    from ...system.git import reject_tracked
 
     reject_tracked(options.path)
     session.allow_protected()
@@ -91,7 +91,7 @@ def _serve_link(session: Session, options: Options, awaited: Collection[int]) ->
         raise NotImplementedError
     import signal
 
-    from ...transports.supervision.files import FileLink
+    from ...system.supervision.files import FileLink
     from ..watch import RunWatch
 
     paths: list[str] = []
@@ -136,7 +136,7 @@ def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) ->
     import signal
     from threading import Event, Thread, get_ident
 
-    from ...transports.supervision.named_pipe import NamedPipe
+    from ...system.supervision.named_pipe import NamedPipe
 
     main, ended, lost = get_ident(), Event(), Event()
     reported: set[str] = set()  # remarks about values
@@ -204,7 +204,7 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, reporte
 
 
 def _write_to_reader(reader: int, text: bytes) -> None:
-    from ...transports.files.private import write_all
+    from ...system.files.private import write_all
 
     try:
         with suppress(OSError):  # it has read enough

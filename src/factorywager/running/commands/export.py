@@ -25,21 +25,21 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ...cli.options import ScopedOptions, flag, option, parse_output_path, repeated
+from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
 from ...flow import Deadline
-from ...project import current
+from ...project.delivery_record import EXTENDED_VARIABLES
 from ...project.outcome import reveal_and_wipe
-from ...project.record import EXTENDED_VARIABLES
 from ..exports import logins
-from ..exports.kept_names import describe_reserved, select_reserved
 from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
+from ..exports.reserved_names import describe_reserved, select_reserved
 from ..selection import VariableSelection
 
 if TYPE_CHECKING:
-    from ...project.commands.documents import ExportedAll
+    from ...cli.project.commands.documents import ExportedAll
     from ...project.dotenv.delivery import DotenvDelivery
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
@@ -95,9 +95,9 @@ def write_output(options: Options, text: str) -> None:
     Raises:
         ConflictError: it exists, and ``--force`` was not given.
     """
-    from ...transports.files.modes import warn_unless_private
-    from ...transports.files.private import create_atomically
-    from ...transports.files.writing import write_atomically
+    from ...system.files.modes import warn_unless_private
+    from ...system.files.private import create_atomically
+    from ...system.files.writing import write_atomically
 
     assert options.output is not None
     raw = text.encode("utf-8", "backslashreplace")
@@ -246,7 +246,7 @@ def _unset(session: Session, options: Options, selection: VariableSelection) -> 
 
 def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
     """A service reads every value as a file, also those that a command gets in its environment."""
-    from ...project.manifest.delivered import get_required_newline
+    from ...project.manifest.conversion import get_required_newline
     from ..systemd import build_drop_in
 
     values = {}
@@ -259,7 +259,7 @@ def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
 
 def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
     """Append to the job's file of variables; returns the commands that mask, which the runner reads from the output."""
-    from ...transports.files.writing import append
+    from ...system.files.writing import append
     from ..exports import github
 
     text = github.format_variables(values, f"fw-{os.urandom(16).hex()}")

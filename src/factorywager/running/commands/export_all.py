@@ -6,9 +6,10 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...cli.project import current
 from ...cli.results import Result
-from ...cli.spans import format_iso
 from ...cli.statuses import EXIT_NEEDS_ATTENTION
+from ...cli.times import format_iso
 from ...errors import (
     AccessDeniedError,
     ArgumentValueError,
@@ -18,14 +19,13 @@ from ...errors import (
     NotFoundError,
 )
 from ...model import Ref, Secret
-from ...project import current
 from ..exports.managers import MANAGER_FORMATS, MANAGERS, ExportedEntry, PasswordManager, describe_steam_seed
 from ..exports.seeds import find_seed
 from .export import write_output
 
 if TYPE_CHECKING:
+    from ...cli.project.commands.documents import ExportedAll
     from ...cli.session import Session
-    from ...project.commands.documents import ExportedAll
     from ...project.inventory import Inventory, ValueLocation
     from .export import Options
 
@@ -93,7 +93,7 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
 
 
 def _export_to_pass(session: Session) -> Result[Any]:
-    from ..pass_folders import PassExporter
+    from ..pass_export import PassExporter
 
     folders = PassExporter()
     done, skipped, altered = 0, [], []

@@ -30,18 +30,18 @@ from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...cli.options import CommonOptions, argument, flag
 from ...cli.program_path import locate_program
+from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.settings import HOOK_STATE, is_behind_broker
 from ...model.wsl import share_with_windows
-from ...project import current
 from ..exports.hooks import HOOKS, WatchedFiles, build_hook_script
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ...project.commands.documents import HookScript
+    from ...cli.project.commands.documents import HookScript
     from ...project.project import Project
     from ...project.resolver import Resolver
 
@@ -79,7 +79,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         write_shell_stamp,
     )
     from ...project.location import get_current_directory, may_have_project
-    from ...transports.files.store_changes import list_keyring_directories
+    from ...system.files.store_changes import list_keyring_directories
 
     hook = HOOKS[shell]
     notes: list[str] = []
@@ -230,7 +230,7 @@ def _resolve_shell_values(
     """The variables to load into a shell that has these of its own; those that are skipped go into ``protected``."""
     from ...project.delivery import list_deliverable, select_deliverable
     from ...project.outcome import reveal_and_wipe
-    from ..exports.kept_names import describe_reserved, is_safe_at_prompt, select_reserved
+    from ..exports.reserved_names import describe_reserved, is_safe_at_prompt, select_reserved
 
     manifest = current.project(session).manifest
     names = list_deliverable(manifest, level)

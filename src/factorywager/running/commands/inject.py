@@ -18,15 +18,15 @@ from typing import TYPE_CHECKING
 
 from ...cli.options import DryRunOptions, ScopedOptions, argument, flag, option, parse_output_path
 from ...cli.output import write
+from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...flow import Deadline
-from ...project import current
 from ..template import TemplateError, TemplateSlot, parse_template, render_template
 
 if TYPE_CHECKING:
-    from ...project.commands.documents import Injected
+    from ...cli.project.commands.documents import Injected
 
 _MAX_TEMPLATE_BYTES = 1 << 24  # bytes of a template
 
@@ -48,7 +48,7 @@ def run(session: Session, options: Options) -> Result[Injected]:
     if options.output is not None:
         _reject_overwriting_template(options.template, options.output)
     if options.output is not None and not options.force:
-        from ...transports.git import reject_tracked
+        from ...system.git import reject_tracked
 
         reject_tracked(options.output)
     parts = _read_template(options)
@@ -56,8 +56,8 @@ def run(session: Session, options: Options) -> Result[Injected]:
     values = _resolve_values(session, options, slots)
     text = render_template(parts, values)
     if options.output is not None:
-        from ...transports.files.modes import warn_unless_private
-        from ...transports.files.writing import check_can_write, write_atomically
+        from ...system.files.modes import warn_unless_private
+        from ...system.files.writing import check_can_write, write_atomically
 
         if options.dry_run:
             check_can_write(options.output)
@@ -102,7 +102,7 @@ def _reject_overwriting_template(template: str, output: str) -> None:
 
 
 def _read_template(options: Options) -> list[str | TemplateSlot]:
-    from ...transports.files.reading import FileKind, read_user_file
+    from ...system.files.reading import FileKind, read_user_file
 
     name = options.template if options.template != "-" else "standard input"
     raw = read_user_file(options.template, FileKind("a template", _MAX_TEMPLATE_BYTES), Deadline(options.timeout)).raw

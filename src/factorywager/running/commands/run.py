@@ -88,18 +88,18 @@ def run(session: Session, options: Options) -> Result[None]:
     session.purpose = os.path.basename(options.command[0])
     session.allow_protected(program=options.command)
     if sys.platform == "win32":
-        from ...transports.supervision.windows_folder import delete_leftovers
+        from ...system.supervision.windows_folder import delete_leftovers
 
         delete_leftovers()
     broker: BrokeredRun | None = None
     plan_run = build_plan
     if options.sandbox:
-        from .run_sandbox import SandboxedRun
+        from ...addons.sandbox.commands.run_sandbox import SandboxedRun
 
         broker = SandboxedRun(session, options)
         plan_run = broker.build_plan
     elif options.broker:
-        from .run_broker import BrokeredRun
+        from ...addons.broker.commands.run_broker import BrokeredRun
 
         broker = BrokeredRun(session, options)
     resources = RunResources(
@@ -130,7 +130,7 @@ def _restore_filtered(session: Session) -> None:
     if has_broker_address() and BROKER_ENV in os.environ:
         return
     if BROKER_ENV in os.environ or may_be_filtered(session.parent_pid):
-        from ...broker.recovery import read_environment, restore_variables
+        from ...addons.broker.agent_variables import read_environment, restore_variables
 
         if lost := restore_variables(read_environment(session.parent_pid)):
             session.output.warning(f"the agent did not pass on {', '.join(lost)}; forward it in this server's entry")

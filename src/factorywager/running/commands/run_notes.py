@@ -9,7 +9,7 @@ from ...cli.output import is_new_notice
 from ...errors import FactoryWagerError
 from ...model.settings import has_broker_address
 from ...project.location import get_current_directory
-from ...transports.files.reading import read_regular_file
+from ...system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping

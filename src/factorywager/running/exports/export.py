@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
-from .kept_names import ZSH_RESERVED, describe_reserved, select_reserved
+from .reserved_names import ZSH_RESERVED, describe_reserved, select_reserved
 
 
 def _find_no_caveat(value: str) -> str | None:

@@ -7,8 +7,8 @@ from typing import Final
 
 from ...model.powershell import quote_powershell
 from .export import ExportFormat
-from .kept_names import ZSH_RESERVED
 from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
+from .reserved_names import ZSH_RESERVED
 
 
 def _write_sh(values: Mapping[str, str]) -> str:

@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from ...errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from ...flow import Deadline, Flow
-from ...transports.http import HttpClient, HttpRequest, HttpResponse
+from ...system.http import HttpClient, HttpRequest, HttpResponse
 from ..remote import Throttle, send_with_retries
 from ..rest import RestResponse
 from .identity import AwsAccess

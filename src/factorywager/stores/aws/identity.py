@@ -16,12 +16,12 @@ from ...errors import AuthenticationError, FactoryWagerError, UnavailableError
 from ...flow import Flow, Work
 from ...model.home import user_home
 from ...model.named_tuple import NamedTuple
-from ...transports.http import HttpClient
+from ...system.http import HttpClient
 from ..origin import parse_origin
 from ..remote import CachedLogin
 from ..store import Terms
-from .answers import EXPIRED_SESSION_ERRORS
 from .endpoints import AwsConfig, build_regional_host, parse_aws_config
+from .responses import EXPIRED_SESSION_ERRORS
 from .signature import AwsCredentials, sign_headers
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from ...errors import StoreError
 from ...flow import Flow
 from ..rest import RestClient, RestResponse
 from ..store import Terms
-from .answers import EXPIRED_SESSION_ERRORS, parse_response
 from .identity import SECRETS, AwsIdentity, AwsService
+from .responses import EXPIRED_SESSION_ERRORS, parse_response
 from .translate import STORE, translate
 
 _MAX_RESPONSE_SIZE: Final = (

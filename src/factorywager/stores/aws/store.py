@@ -24,8 +24,8 @@ from ..abilities import Diagnosis, revised
 from ..remote import ConcurrentBulkMixin, LatestVersions, back_off, map_names
 from ..rest import RestResponse
 from ..store import Options, Terms
-from .answers import extract_value, is_absent, is_deleted
 from .names import MAX_NAME_LENGTH, decode_ref, encode_secret_name, list_name_spellings, list_prefix_spellings
+from .responses import extract_value, is_absent, is_deleted
 from .session import AwsSession
 from .translate import STORE
 

@@ -14,7 +14,7 @@ from ...errors import (
     UnavailableError,
 )
 from ..rest import RestResponse
-from .answers import INVALID_CREDENTIAL_ERRORS
+from .responses import INVALID_CREDENTIAL_ERRORS
 
 STORE: Final = "aws"
 

@@ -6,7 +6,7 @@ import os
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ...transports.http import HttpClient, HttpRequest
+from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
 from ..remote import CachedLogin, Throttle
 from ..rest import BearerAccess, RestAccess, send_unauthenticated

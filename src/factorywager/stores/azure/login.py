@@ -13,7 +13,7 @@ from urllib.parse import quote, urlencode
 from ...errors import AuthenticationError, FactoryWagerError, PlatformError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
-from ...transports.http import HttpClient, HttpRequest
+from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_origin
 from ..programs import run_store_command
 from ..remote import Throttle

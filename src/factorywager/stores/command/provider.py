@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError
 from ...model.home import config_directory
-from ...transports.files.reading import FileKind, read_owned
+from ...system.files.reading import FileKind, read_owned
 from ..provider import NAMES
-from .lines import StoreCommands, parse_store_commands
+from .config import StoreCommands, parse_store_commands
 
 if TYPE_CHECKING:
     from ...model.settings import Settings

@@ -11,11 +11,11 @@ from ...errors import ArgumentValueError, PlatformError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.settings import DEFAULT_SERVICE
-from ...transports.files.descriptor import add_line_ending, find_value_span
-from ...transports.processes import ProcessResult
+from ...system.files.descriptor import add_line_ending, find_value_span
+from ...system.processes import ProcessResult
 from ..programs import run_store_command
 from ..store import Options, Terms
-from .lines import StoreCommands
+from .config import StoreCommands
 
 
 class CommandStore:

@@ -11,7 +11,7 @@ from urllib.parse import quote
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
-from ...transports.http import HttpClient, HttpRequest
+from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
 from ..remote import CachedLogin, Throttle
 from ..rest import RestAccess, send_unauthenticated

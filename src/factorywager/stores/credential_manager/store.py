@@ -17,7 +17,7 @@ from . import advapi, entry
 from .translate import STORE, translate
 
 if TYPE_CHECKING:
-    from ...model.several import PartialValues
+    from ...model.partial_values import PartialValues
     from ..snapshots import Snapshot
 
 T = TypeVar("T")
@@ -103,7 +103,7 @@ class CredentialManagerStore:
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[PartialValues[Secret]]:
         """One call for a whole service; for some names, one call each, all on one worker thread."""
-        from ...model.several import PartialValues
+        from ...model.partial_values import PartialValues
 
         def act() -> PartialValues[Secret]:
             values: PartialValues[Secret] = PartialValues()

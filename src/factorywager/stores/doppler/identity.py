@@ -7,7 +7,7 @@ from typing import Final
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
-from ...transports.http import HttpClient
+from ...system.http import HttpClient
 from ..origin import parse_base_url
 from ..rest import BearerAccess
 from ..store import Terms

@@ -11,9 +11,9 @@ from urllib.parse import urlencode
 from ...errors import AccessDeniedError, ArgumentValueError, StoreError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
-from ...model.several import PartialValues
+from ...model.partial_values import PartialValues
 from ..abilities import revised
-from ..computed import has_doppler_reference as refers
+from ..interpolation import has_doppler_reference as refers
 from ..remote import BatchWriteMixin, find_ignored_writes
 from ..rest import RestClient, RestResponse, RestStore
 from ..store import Terms

@@ -13,10 +13,10 @@ from typing import Any, Final, NoReturn, TypeVar
 from ...errors import AccessDeniedError, CorruptError, TooLongError, UnavailableError
 from ...flow import Deadline, Flow, Work
 from ...model import Info, Ref, Secret
+from ...model.partial_values import PartialValues
 from ...model.ref import is_reserved
 from ...model.settings import FORWARDED, SOCKET
-from ...model.several import PartialValues
-from ...transports.sockets import dial_unix
+from ...system.sockets import dial_unix
 from ..store import Options, Terms
 from .protocol import MAX_REQUEST, MAX_RESPONSE, VersionError, decode_message, encode_message
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow, Work
 from ...model.named_tuple import NamedTuple
-from ...transports.http import HttpClient
+from ...system.http import HttpClient
 from ..rest import BearerAccess
 from ..store import Terms
 from .translate import STORE

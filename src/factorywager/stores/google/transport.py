@@ -13,7 +13,7 @@ from google.auth.transport import Request, Response
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline
-from ...transports.http import HttpClient, HttpRequest, HttpResponse
+from ...system.http import HttpClient, HttpRequest, HttpResponse
 
 _TIMEOUT: Final = 120.0  # seconds, as google-auth's transports have it
 

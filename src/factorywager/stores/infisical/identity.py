@@ -8,7 +8,7 @@ from typing import Final
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
-from ...transports.http import HttpClient, HttpRequest
+from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
 from ..remote import CachedLogin, Throttle
 from ..rest import BearerAccess, RestAccess, send_unauthenticated

@@ -13,11 +13,11 @@ from urllib.parse import urlencode
 from ...errors import AccessDeniedError, ArgumentValueError, StoreError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
-from ...model.several import PartialValues
+from ...model.partial_values import PartialValues
 from ..abilities import revised
-from ..computed import find_infisical_references as references
-from ..computed import has_doppler_reference
 from ..google.names import decode_ref, encode_secret_name  # Infisical allows these names, too
+from ..interpolation import find_infisical_references as references
+from ..interpolation import has_doppler_reference
 from ..remote import BatchWriteMixin, find_ignored_writes, map_names
 from ..rest import RestClient, RestResponse, RestStore
 from ..store import PLAIN, Terms

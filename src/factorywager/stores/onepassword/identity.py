@@ -6,7 +6,7 @@ import os
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ...transports.http import HttpClient
+from ...system.http import HttpClient
 from ..origin import parse_base_url
 from ..rest import BearerAccess, RestAccess
 from ..store import Terms

@@ -14,9 +14,9 @@ from urllib.parse import quote
 
 from ...errors import ArgumentValueError, AuthenticationError
 from ...model.named_tuple import NamedTuple
-from ...transports.http import HttpClient
-from ...transports.http_network import Proxy, is_localhost, parse_proxy_url
-from .place import UNIX, OpenBaoLocation, parse_location
+from ...system.http import HttpClient
+from ...system.http_network import Proxy, is_localhost, parse_proxy_url
+from .location import UNIX, OpenBaoLocation, parse_location
 from .translate import STORE
 
 MAX_TOKEN_SIZE: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands

@@ -17,8 +17,8 @@ from ...model.ref import is_variable
 from ..abilities import Diagnosis
 from ..remote import ConcurrentBulkMixin
 from ..store import Terms
-from .answers import VALUE_FIELD, OpenBaoResponse, parse_names
 from .paths import decode_ref, encode_folder
+from .responses import VALUE_FIELD, OpenBaoResponse, parse_names
 from .session import OpenBaoSession
 from .translate import STORE, make_too_long_error, translate
 

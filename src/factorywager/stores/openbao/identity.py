@@ -12,7 +12,7 @@ from ...errors import ArgumentValueError, AuthenticationError
 from ...flow import Flow, Lock
 from ..store import Terms
 from .access import build_login_request, find_wrapping_token, read_bao_variable
-from .answers import OpenBaoResponse
+from .responses import OpenBaoResponse
 from .saved_token import find_saved_token
 from .translate import STORE, translate
 

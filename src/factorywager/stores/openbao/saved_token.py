@@ -12,7 +12,7 @@ from ...errors import ArgumentValueError, AuthenticationError, DeadlineError
 from ...flow import Deadline, Flow
 from ...model.home import user_home
 from ...model.settings import PREFIX
-from ...transports.files.private import read_private
+from ...system.files.private import read_private
 from .access import MAX_TOKEN_SIZE, read_bao_variable
 from .translate import STORE
 
@@ -87,7 +87,7 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
 
 
 def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
-    from ...transports.processes import Command, ProcessResult, RunProcess
+    from ...system.processes import Command, ProcessResult, RunProcess
 
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
     environment |= {"BAO_ADDR": address, "VAULT_ADDR": address}
@@ -107,7 +107,7 @@ def _read_file(path: str, deadline: Deadline) -> str:
     """A file's text; empty if there is no such file, as for the CLIs."""
     if path == os.devnull or not os.path.exists(path):
         return ""
-    from ...transports.files.reading import FileKind, read_user_file
+    from ...system.files.reading import FileKind, read_user_file
 
     kind = FileKind("a token or a CLI configuration", _MAX_FILE_SIZE, hint="specify a file, or set VAULT_TOKEN")
     return read_user_file(os.path.join(os.curdir, path) if path == "-" else path, kind, deadline).raw.decode(

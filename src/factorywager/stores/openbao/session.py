@@ -15,13 +15,13 @@ from typing import Final
 
 from ...errors import AuthenticationError, DeadlineError, StoreError, UnavailableError
 from ...flow import Deadline, Flow
-from ...transports.http import HttpRequest, HttpResponse
+from ...system.http import HttpRequest, HttpResponse
 from ..remote import Throttle, back_off
 from ..store import Terms
 from .access import OpenBaoAccess, build_access
-from .answers import OpenBaoResponse, make_future_index, parse_response
 from .identity import OpenBaoIdentity
-from .place import UNIX, UNVERSIONED, parse_address
+from .location import UNIX, UNVERSIONED, parse_address
+from .responses import OpenBaoResponse, make_future_index, parse_response
 from .translate import STORE, translate
 
 _NODE_TIMEOUT: Final = 5.0  # seconds for one server of several; an election took 4.3 to 4.7

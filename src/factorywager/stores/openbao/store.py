@@ -20,7 +20,9 @@ from ..abilities import revised
 from ..fields import Fields, FieldsChange
 from ..remote import map_names
 from ..store import Options, Terms
-from .answers import (
+from .engine import OpenBaoEngine, encode_body, replace_value
+from .paths import decode_ref, encode_folder, encode_path, quote_path
+from .responses import (
     VALUE_FIELD,
     EntryState,
     extract_text,
@@ -29,8 +31,6 @@ from .answers import (
     parse_entry,
     parse_revision,
 )
-from .engine import OpenBaoEngine, encode_body, replace_value
-from .paths import decode_ref, encode_folder, encode_path, quote_path
 from .translate import translate
 
 _OWNER_KEY: Final = "factorywager"  # the custom metadata key that names an entry's owner

@@ -10,7 +10,7 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
-from .answers import OpenBaoResponse
+from .responses import OpenBaoResponse
 
 STORE = "openbao"
 

@@ -9,10 +9,10 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ..fields import Fields, FieldsChange
 from ..store import Options, Terms
-from .answers import extract_text
 from .engine import OpenBaoEngine, encode_body, replace_value
+from .location import UNVERSIONED
 from .paths import encode_path, quote_path
-from .place import UNVERSIONED
+from .responses import extract_text
 from .session import OpenBaoSession
 from .translate import translate
 

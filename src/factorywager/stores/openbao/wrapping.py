@@ -12,7 +12,7 @@ from typing import Final
 from ...errors import AuthenticationError
 from ...flow import Flow, Lock
 from ..store import Terms
-from .answers import OpenBaoResponse
+from .responses import OpenBaoResponse
 from .translate import STORE, translate
 
 _lock: Final = Lock("the OpenBao wrapping token")

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from ...errors import AmbiguousError, CorruptError, StoreError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.several import PartialValues
+from ...model.partial_values import PartialValues
 from . import messages as api
 from .conversation import Conversation
 from .items import (

@@ -12,10 +12,10 @@ from itertools import count
 
 from ...errors import StoreError
 from ...flow import Deadline
-from ...transports.bus.blocking import BlockingBus
-from ...transports.bus.opening import batch_first_calls
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.conversation import Subscription
+from ...system.bus.blocking import BlockingBus
+from ...system.bus.opening import batch_first_calls
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.conversation import Subscription
 from ..abilities import Stamp
 from . import messages as api
 from .translate import check_reply

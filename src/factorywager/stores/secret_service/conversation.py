@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import PlatformError, StoreError, UnavailableError
 from ...flow import Deadline, Flow, Pause
-from ...transports.bus.requests import CURRENT_LOOP
-from ...transports.bus.wire.message import MethodCall
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.requests import CURRENT_LOOP
+from ...system.bus.wire.message import MethodCall
+from ...system.bus.wire.received import IncomingMessage
 from ..store import Terms
-from .link import KeyringConnection, KeyringConnections
+from .connection import KeyringConnection, KeyringConnections
 from .prompts import DaemonPrompts
 from .states import RETRIES, FailureKind
 from .translate import STORE, StaleSessionError, VanishedError

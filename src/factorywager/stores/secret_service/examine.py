@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline, Flow
-from ...transports.bus.address import session_bus_addresses
+from ...system.bus.address import session_bus_addresses
 from ..abilities import Diagnosis
 from ..store import Terms
 from . import messages as api
-from .link import KeyringConnection, KeyringConnections
+from .connection import KeyringConnection, KeyringConnections
 from .translate import StaleSessionError, VanishedError
 from .writes import suggest_default_collection
 

@@ -24,17 +24,17 @@ from ...errors import StoreError
 from ...flow import Deadline, Flow
 from ...model.home import data_home
 from ...model.named_tuple import NamedTuple
-from ...transports.bus.blocking import BlockingBus
-from ...transports.bus.opening import batch_first_calls
-from ...transports.bus.requests import BusCall, ConnectBus
-from ...transports.bus.wire import conversation as dbus
+from ...system.bus.blocking import BlockingBus
+from ...system.bus.opening import batch_first_calls
+from ...system.bus.requests import BusCall, ConnectBus
+from ...system.bus.wire import conversation as dbus
 from . import messages as api
 
 if sys.platform != "linux":
     raise ImportError("the daemon runs only on Linux")
 
 if TYPE_CHECKING:
-    from .link import KeyringConnection
+    from .connection import KeyringConnection
 
 _MIN_ENTRIES: Final = 4  # entries; for fewer, a search is as fast as checking the listener
 _MAX_MESSAGE_SIZE: Final = 1 << 17  # bytes of a message, about 2,000 entries; Linux's default buffer has 208 KiB

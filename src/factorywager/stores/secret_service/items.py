@@ -9,10 +9,10 @@ from ...errors import AmbiguousError, CorruptError, LockedError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.wire.received import IncomingMessage
 from . import messages as api
+from .connection import KeyringConnection
 from .conversation import Conversation
-from .link import KeyringConnection
 from .prompts import UNLOCK_HINT
 from .reads import MAX_SECRETS_PER_CALL, ReadItem
 from .states import MAX_KNOWN_READS

@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from ...errors import AccessDeniedError, DeadlineError
 from ...flow import Deadline, Flow
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.message import MethodCall
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.message import MethodCall
 from . import messages as api
-from .link import KeyringConnection
+from .connection import KeyringConnection
 from .translate import StaleSessionError, VanishedError, check_reply
 
 _PATHS: Final = ("/modules/kwalletd5", "/modules/kwalletd6", "/ksecretd")

@@ -14,9 +14,9 @@ from typing import Any, Final, TypeAlias
 from ...errors import PlatformError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.message import MethodCall, marshal_body, marshal_bytes, marshal_paths, marshal_text
-from ...transports.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.message import MethodCall, marshal_body, marshal_bytes, marshal_paths, marshal_text
+from ...system.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
 from .session import ALGORITHM
 
 BUS_NAME: Final = "org.freedesktop.secrets"

@@ -12,8 +12,8 @@ import threading
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from ...model import Ref
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.conversation import Router
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.conversation import Router
 from . import messages as api
 from .states import ItemState
 

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from ...errors import CanceledError, DeadlineError, InteractionNotAllowedError, LockedError, UnavailableError
 from ...flow import Flow, Lock, forks
 from ...flow.request import wait_for_dialog
-from ...transports.bus.requests import BusCall, WaitForSignal
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.requests import BusCall, WaitForSignal
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.received import IncomingMessage
 from ..store import Terms
 from . import messages as api
-from .link import KeyringConnection
+from .connection import KeyringConnection
 from .states import COOL_DOWN, PROMPT_TRANSITIONS, PromptEvent, PromptState
 from .translate import STORE, StaleSessionError, check_reply
 

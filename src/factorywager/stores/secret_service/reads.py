@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 from ...errors import DeadlineError, LockedError, StoreError, again
 from ...flow import Deadline, Request
-from ...transports.bus.connection import NO_ANSWER, Bus
-from ...transports.bus.wire.message import MethodCall
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.connection import NO_ANSWER, Bus
+from ...system.bus.wire.message import MethodCall
+from ...system.bus.wire.received import IncomingMessage
 from . import messages as api
 from .translate import StaleSessionError, VanishedError, check_reply
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     import asyncio
 
     from ...flow.wakeup import Wakeup
-    from ...transports.bus.asynchronous import AsyncBus
+    from ...system.bus.asynchronous import AsyncBus
 
 # Secrets in one reply: 128 MiB, the largest message (D-Bus Specification), if each has a mebibyte.
 MAX_SECRETS_PER_CALL = 128

@@ -10,9 +10,9 @@ from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ..store import Options, Terms
 from . import messages as api
+from .connection import KeyringConnections
 from .conversation import Conversation, drop_if_torn, run_conversation
 from .items import Matches, choose_items, delete_item, read_entry, read_known, search
-from .link import KeyringConnections
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
 

@@ -17,8 +17,8 @@ from ...errors import (
     StorageFullError,
     UnavailableError,
 )
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.received import IncomingMessage
 
 STORE: Final = "secret-service"
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from ...errors import UnavailableError
 from ...flow import Deadline, Flow
 from ...model import Change, ChangeKind, Ref
-from ...transports.bus.requests import WaitForSignal
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.conversation import Subscription
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.requests import WaitForSignal
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.conversation import Subscription
+from ...system.bus.wire.received import IncomingMessage
 from ..abilities import Watch
 from . import messages as api
+from .connection import KeyringConnection
 from .conversation import Conversation
 from .items import describe_items, search
-from .link import KeyringConnection
 from .translate import STORE, StaleSessionError
 
 _DESCRIBE_TIMEOUT = 10.0  # our choice: a third of the default timeout of a verb

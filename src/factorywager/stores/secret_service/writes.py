@@ -15,13 +15,13 @@ from ...errors import (
 )
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
-from ...transports.bus.wire import conversation as dbus
-from ...transports.bus.wire.received import IncomingMessage
+from ...system.bus.wire import conversation as dbus
+from ...system.bus.wire.received import IncomingMessage
 from . import messages as api
+from .connection import KeyringConnection
 from .conversation import Conversation
 from .daemon import EXPOSE_HINT
 from .items import Matches, delete_item, unlock_default_for_search
-from .link import KeyringConnection
 from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 _NO_COLLECTION_HINT = (
@@ -59,7 +59,7 @@ def write_each(
                 acknowledged.add(name)
         return outcomes
     if any(map(daemon.would_corrupt, values.values())):
-        from .textual import find_unsafe_values
+        from .passwordless import find_unsafe_values
 
         for name in (yield from find_unsafe_values(conversation, values)):
             outcomes[name] = _make_unsafe_value_error()

@@ -18,12 +18,12 @@ from ...errors import (
     warn,
 )
 from ...flow import Flow, Lock, Work, forks
-from ...flow.late import run_after_abandoned_calls
+from ...flow.abandoned_calls import run_after_abandoned_calls
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import TEAM, format_ref_arguments
 from ..store import PLAIN, Store, Terms
-from . import place
+from . import storage
 from .file import (
     FILE,
     STORE,
@@ -71,7 +71,7 @@ class TeamAccess:
     @property
     def path(self) -> str:
         """The path of the file, which may not be there yet."""
-        return place.find(self._where)
+        return storage.find(self._where)
 
     @property
     def exists(self) -> bool:
@@ -121,7 +121,7 @@ class TeamAccess:
         path = self.path
         if rehearses:
             opened = yield from self._read_for_write(path, terms)
-            yield Work(lambda: place.check_replace(path), terms.deadline)
+            yield Work(lambda: storage.check_replace(path), terms.deadline)
             return change(opened)[1]
         held = yield from self._acquire_write_lock(path, terms)
         try:
@@ -134,7 +134,7 @@ class TeamAccess:
                     # Only a change of members may run the plugins that the file names.
                     if not any(needs_plugin(key) for line in members for key in line.publics):
                         contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
-                yield Work(lambda: place.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
+                yield Work(lambda: storage.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
         finally:
             run_after_abandoned_calls(held.close)
             self._writing.release()
@@ -156,8 +156,8 @@ class TeamAccess:
         held = yield from self._acquire_write_lock(path, terms)
         try:
             if committed is not None and not self.exists:
-                yield Work(lambda: place.replace(path, None, committed), terms.deadline)
-            raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
+                yield Work(lambda: storage.replace(path, None, committed), terms.deadline)
+            raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
             contents, earlier = _decode_or_empty(raw), _decode_or_empty(committed or b"")
             identities = yield from self.identities(terms)
             try:
@@ -184,7 +184,7 @@ class TeamAccess:
             back = before.keys() - whole.keys() - {*about.values()}
             lost += [f"line {number}" for number, names in about.items() if names is None][len(back) :]
             repaired = TeamFileContents(contents.envelopes, before | whole)
-            yield Work(lambda: place.replace(path, raw, encode_team_file(repaired)), terms.deadline)
+            yield Work(lambda: storage.replace(path, raw, encode_team_file(repaired)), terms.deadline)
         finally:
             run_after_abandoned_calls(held.close)
             self._writing.release()
@@ -201,8 +201,8 @@ class TeamAccess:
         held = yield from self._acquire_write_lock(path, terms)
         try:
             # first: once there is a team, this is not done again
-            yield Work(lambda: place.configure_union_merge(path), terms.deadline)
-            yield Work(lambda: place.replace(path, None, encode_team_file(contents)), terms.deadline)
+            yield Work(lambda: storage.configure_union_merge(path), terms.deadline)
+            yield Work(lambda: storage.replace(path, None, encode_team_file(contents)), terms.deadline)
         finally:
             run_after_abandoned_calls(held.close)
             self._writing.release()
@@ -225,7 +225,7 @@ class TeamAccess:
         file = self._settings.team_identity_file
         if file:
             found: Sequence[TeamIdentity] = yield Work(
-                lambda: read_team_identities(place.read_private_key(file), file, may_prompt=terms.interactive),
+                lambda: read_team_identities(storage.read_private_key(file), file, may_prompt=terms.interactive),
                 terms.deadline,
             )
             return found
@@ -269,7 +269,7 @@ class TeamAccess:
 
     def _read_contents(self, path: str, terms: Terms) -> Flow[tuple[bytes, TeamFileContents]]:
         """Read the file, and parse it if it has changed."""
-        raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
+        raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
         parsed = self._parsed
         if parsed is None or parsed[0] != raw:
             parsed = self._parsed = raw, decode_team_file(raw)
@@ -279,7 +279,7 @@ class TeamAccess:
         """Acquire the write lock: first within this process, where waiters are woken, then between processes."""
         yield self._writing.acquire(terms.deadline)
         try:
-            return (yield from place.acquire_lock(path, terms.deadline))
+            return (yield from storage.acquire_lock(path, terms.deadline))
         except BaseException:
             self._writing.release()
             raise

@@ -28,7 +28,7 @@ from .file import FILE, STORE, make_damage_error
 
 if TYPE_CHECKING:
     from ...formats.age.plugins import PluginIdentity, PluginRecipient
-    from ...transports.age_plugin import AgePlugin
+    from ...system.age_plugin import AgePlugin
 
 IDENTITY: Final = Ref(TEAM, "identity")  # where the user's own store keeps it
 MAX_RSA_BITS: Final = 4096  # rage's limit
@@ -167,7 +167,7 @@ def encrypt_envelope(text: bytes, publics: Mapping[str, str]) -> bytes:
 
 
 def _connect_plugin(key: PluginRecipient | PluginIdentity, *, may_prompt: bool) -> AgePlugin:
-    from ...transports.age_plugin import AgePlugin
+    from ...system.age_plugin import AgePlugin
 
     connect = KeyPrompt.connect_plugin if may_prompt else None
     return AgePlugin(key, None) if connect is None else connect(key)

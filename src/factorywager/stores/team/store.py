@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from ...errors import ConflictError, CorruptError, UnreadableWarning, warn
 from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
+from ...model.partial_values import PartialValues
 from ...model.ref import VAULT
-from ...model.several import PartialValues
 from ..abilities import revised
 from ..store import Options, Terms
 from .access import TeamAccess

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
 from ...flow import Deadline, Flow, Lock, OneAtATime, Work, forks
-from ...flow.undivided import fork_guard
+from ...flow.fork_guard import fork_guard
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from .engine import VaultEngine
@@ -86,7 +86,7 @@ class VaultAccess:
         """
         result = yield from self._run(self.writing, action, terms)
         if self._without_copy is not None:
-            from .copies import add_missing_copy
+            from .header_copies import add_missing_copy
 
             header, self._without_copy = self._without_copy, None
             yield from add_missing_copy(self, header, terms)
@@ -171,7 +171,7 @@ class VaultAccess:
             try:
                 opened = open_database(self.home, current, master, terms.deadline)
                 if current.damaged:
-                    from .copies import restore_header
+                    from .header_copies import restore_header
 
                     opened = opened._replace(identity=restore_header(self.home, current, opened.engine))
             except (FileNotFoundError, StoreError) as error:

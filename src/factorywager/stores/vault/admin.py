@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import ArgumentValueError, ConflictError, NotFoundError
 from ...flow import Flow, Work
 from ...flow.progress import OnProgress, ignore_progress
-from . import copies, generations, kernel_keyring
+from . import generations, header_copies, kernel_keyring
 from .access import ReopenNeeded, VaultAccess
 from .keys import PassphrasePrompt
 from .salvage import RepairResult
@@ -143,8 +143,8 @@ class VaultAdmin:
         def work() -> str | None:
             for name in sorted(os.listdir(home.path)):
                 if name.startswith(("vault.header", "vault-")):
-                    copies.set_aside(home, name)
-            return copies.find_damaged_folder(home)
+                    header_copies.set_aside(home, name)
+            return header_copies.find_damaged_folder(home)
 
         folder: str | None = yield Work(work, terms.deadline)
         return folder

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ...errors import CorruptError, StoreError, UnavailableError
 from ...flow import Deadline, forks
-from ...flow.undivided import fork_guard
+from ...flow.fork_guard import fork_guard
 from ...model.locked import LockedBuffer
-from ...transports.files.private import check_private, create_private
+from ...system.files.private import check_private, create_private
 from .translate import FAILURES, REPAIR_HINT, translate
 from .wire import STORE
 

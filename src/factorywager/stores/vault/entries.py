@@ -53,7 +53,7 @@ class VaultEntries:
         return Secret.adopt(self._cipher.derive_records_key(ref)) if _is_derived_key(ref) else None
 
     def get_many(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
-        from ...model.several import PartialValues
+        from ...model.partial_values import PartialValues
 
         wanted = None if names is None else set(names)
         if wanted is not None and not wanted:
@@ -78,7 +78,7 @@ class VaultEntries:
 
     def get_each(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
         """Read entries one after the other, so that a damaged page costs only the entries on it; else as `get_many`."""
-        from ...model.several import PartialValues
+        from ...model.partial_values import PartialValues
 
         found: PartialValues[Secret] = PartialValues()
         for name in self.states(service) if names is None else names:

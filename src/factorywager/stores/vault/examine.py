@@ -9,7 +9,7 @@ from ...flow import Flow, Work
 from ...model.ref import format_ref_arguments
 from ..abilities import Diagnosis
 from ..store import Terms
-from . import copies, strays
+from . import header_copies, strays
 from .access import VaultAccess
 from .admin import VaultAdmin
 from .entries import VaultEntries
@@ -26,7 +26,7 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     try:
         status = yield from VaultAdmin(access).status(terms)
         findings.append(Diagnosis("ok", "path", status.path))
-        aside = copies.find_damaged_folder(access.home)
+        aside = header_copies.find_damaged_folder(access.home)
         if aside is not None:
             hint = "delete it once you have recovered all your secrets"
             findings.append(
@@ -67,7 +67,7 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
 
     nothing: tuple[list[str], list[LostValue]] = ([], [])
     damage, lost = yield from access.read(look, terms, nothing)
-    if (yield Work(lambda: copies.is_damaged(access.home), terms.deadline)):
+    if (yield Work(lambda: header_copies.is_damaged(access.home), terms.deadline)):
         damage.append("the spare copy of the vault's header is damaged")
     return [
         *(Diagnosis("problem", "contents", found, REPAIR_HINT, True) for found in damage),

@@ -14,7 +14,7 @@ from ...errors import CorruptError, StoreError
 from ...flow import Deadline, Flow, Work
 from ...flow.progress import OnProgress, ignore_progress
 from ...model.locked import LockedBuffer
-from . import copies, salvage, strays
+from . import header_copies, salvage, strays
 from .access import ReopenNeeded, VaultAccess
 from .engine import VaultEngine
 from .entries import VaultEntries
@@ -166,7 +166,7 @@ def _repair_generation(
     yield Work(lambda: salvage.repair_pages(home.file(before.database), master, terms.deadline), terms.deadline)
     found = yield from _summarize_if_intact(access, before, master, terms)
     if found is not None:
-        yield from copies.renew(access, before, terms)
+        yield from header_copies.renew(access, before, terms)
         return found
     identity = new_identity()
     own = f"vault-{identity}.key" if before.key_file == f"vault-{before.generation}.key" else before.key_file
@@ -254,10 +254,10 @@ def _rebuild(
         finally:
             engine.close()
         home.commit_over(header, before)
-    for name in (before.database, f"vault-{before.generation}.key", copies.format_copy_name(before)):
-        copies.set_aside(home, name)
+    for name in (before.database, f"vault-{before.generation}.key", header_copies.format_copy_name(before)):
+        header_copies.set_aside(home, name)
     home.remove(before.generation)
-    return saved._replace(aside=copies.find_damaged_folder(home))
+    return saved._replace(aside=header_copies.find_damaged_folder(home))
 
 
 def _dry_run_repair(
@@ -328,8 +328,8 @@ def _prepare_generation(
         try:
             yield from access.keys.store(header, key, terms, made=made)
             store = access.keys.os_store() if header.mode is Mode.SEALED else None
-            spare = yield from copies.build_spare_key(store, header, key, terms)
-            yield Work(lambda: copies.write(access.home, header, spare, proposed=True), terms.deadline)
+            spare = yield from header_copies.build_spare_key(store, header, key, terms)
+            yield Work(lambda: header_copies.write(access.home, header, spare, proposed=True), terms.deadline)
         except BaseException:
             _discard_generation(access.home, header)
             raise

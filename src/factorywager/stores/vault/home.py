@@ -23,7 +23,7 @@ from ...model.home import default_home
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
-from ...transports.files.private import (
+from ...system.files.private import (
     check_status,
     create_atomically,
     create_private,
@@ -149,7 +149,7 @@ class VaultDirectory:
 
         Such a header is from another vault, or is an older one, from before a rekey, that was restored on its own.
         """
-        from .copies import find_header_copy, format_copy_name
+        from .header_copies import find_header_copy, format_copy_name
 
         # a rekey removes the files of before only when there is another header
         if self.has(format_copy_name(current.header)) or self.identity() != current.identity:
@@ -165,7 +165,7 @@ class VaultDirectory:
         Raises:
             CorruptError: ``error``, because there is none.
         """
-        from .copies import find_header_copy
+        from .header_copies import find_header_copy
 
         try:
             header = find_header_copy(self)
@@ -215,7 +215,7 @@ class VaultDirectory:
 
     def commit_first(self, header: VaultHeader) -> bool:
         """Put a proposed header in force if there is none yet; ``False`` if another process was faster."""
-        from ...transports.files.exchange import rename_no_replace, sync_directory
+        from ...system.files.exchange import rename_no_replace, sync_directory
 
         try:
             sync_directory(self.path)
@@ -234,7 +234,7 @@ class VaultDirectory:
             before: the one in force.  It becomes a proposal, so that the next rekey removes its generation if this
                 process is killed.
         """
-        from ...transports.files.exchange import replace, sync_directory
+        from ...system.files.exchange import replace, sync_directory
 
         with contextlib.suppress(FileExistsError):
             self.propose(before)
@@ -248,7 +248,7 @@ class VaultDirectory:
 
     def _sync(self) -> None:
         """Make a commit survive a crash.  It has happened, so a failure here must not be reported as its failure."""
-        from ...transports.files.exchange import sync_directory
+        from ...system.files.exchange import sync_directory
 
         with contextlib.suppress(OSError):
             sync_directory(self.path)
@@ -262,7 +262,7 @@ class VaultDirectory:
 
     def read_proposal(self, generation: str) -> VaultHeader | None:
         """The header that was proposed for a generation; ``None`` if there is none, or if it is damaged."""
-        from ...transports.files.reading import read_regular_file
+        from ...system.files.reading import read_regular_file
 
         try:
             return decode_header(read_regular_file(self.file(f"vault-{generation}.header"), MAX_HEADER_SIZE))

@@ -22,7 +22,7 @@ import time
 from ...errors import UnavailableError
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
-from ...transports.keyctl import SESSION, add_key, keyctl
+from ...system.keyctl import SESSION, add_key, keyctl
 from .wire import KEY_BYTES, STORE, VaultHeader, fingerprint
 
 _THREAD_KEYRING = -1

@@ -19,11 +19,11 @@ from ...errors import (
     StoreError,
 )
 from ...flow import Abandonable, Flow, Work
-from ...flow.undivided import fork_guard
+from ...flow.fork_guard import fork_guard
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...transports.files.private import create_atomically, create_private, discard
+from ...system.files.private import create_atomically, create_private, discard
 from .home import VaultDirectory, read_key_file, read_or_create_key
 from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
 from .pin import KeyModePin
@@ -245,7 +245,7 @@ class VaultKeys:
                 return key, master
             key.wipe()
         if not only and not os.path.isabs(header.key_file):
-            from .copies import recover_key_file
+            from .header_copies import recover_key_file
 
             both = recover_key_file(self._home, header)
             if both is not None:
@@ -330,7 +330,7 @@ class VaultKeys:
         except CorruptError as error:  # a store that is damaged itself
             digits, damage = None, error
         if digits is None:
-            from .copies import recover_stored_key
+            from .header_copies import recover_stored_key
 
             copied = yield from recover_stored_key(self._home, os_store, header, terms)
             if copied is not None:

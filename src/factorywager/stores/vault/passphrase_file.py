@@ -7,8 +7,8 @@ import os
 
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...transports.files.descriptor import find_value_span
-from ...transports.files.private import read_private
+from ...system.files.descriptor import find_value_span
+from ...system.files.private import read_private
 from .translate import FAILURES, translate
 
 _MAX_PASSPHRASE_SIZE = 4096  # bytes

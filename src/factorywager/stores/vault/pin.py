@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from ...errors import AuthenticationError, BestPracticeWarning, StoreError, warn
 from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
-from ...transports.files.private import create_private, discard, make_directory
+from ...system.files.private import create_private, discard, make_directory
 from .home import VaultDirectory
 from .wire import STORE, Mode
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
 from ...flow import Deadline, Flow, Work
+from ...flow.fork_guard import fork_guard
 from ...flow.progress import OnProgress, Progress
-from ...flow.undivided import fork_guard
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple

@@ -36,10 +36,10 @@ if TYPE_CHECKING:
     from ...model import Info, Version
     from ...model.settings import Settings
     from ..abilities import Diagnosis, Former, Formers, Stamp, Stamps, Watch
+    from ..full_entry import FullEntry, MergeFunction
     from ..snapshots import Snapshot
-    from ..whole import FullEntry, MergeFunction
     from .admin import VaultAdmin
-    from .rehearsal import DryRunVaultAdmin
+    from .dry_run import DryRunVaultAdmin
 
 T = TypeVar("T")
 
@@ -94,7 +94,7 @@ class VaultStore:
     @property
     def dry_run_admin(self) -> DryRunVaultAdmin:
         """The dry-run version of `admin`, which changes nothing."""
-        from .rehearsal import DryRunVaultAdmin
+        from .dry_run import DryRunVaultAdmin
 
         return DryRunVaultAdmin(self.access)
 
@@ -229,19 +229,19 @@ class VaultStore:
     # --- the whole ----------------------------------------------------------------------------
 
     def snapshot(self, terms: Terms) -> Flow[Iterator[FullEntry]]:
-        from .whole import FullVaultEntries
+        from .full_entries import FullVaultEntries
 
         return self.access.read(lambda entries: FullVaultEntries.of(entries).snapshot(), terms, iter(()))
 
     def get_full_entries(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[FullEntry | None]]:
-        from .whole import FullVaultEntries
+        from .full_entries import FullVaultEntries
 
         return self.access.read(
             lambda entries: [*map(FullVaultEntries.of(entries).get_full, refs)], terms, [None] * len(refs)
         )
 
     def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
-        from .whole import FullVaultEntries
+        from .full_entries import FullVaultEntries
 
         return self._write(lambda entries: FullVaultEntries.of(entries).merge_entries(given, decide), terms)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 
 from ...errors import ConflictError
-from . import copies
+from . import header_copies
 from .home import VaultDirectory, parse_generation
 from .wire import STORE, VaultHeader
 
@@ -59,5 +59,5 @@ def _is_obsolete(home: VaultDirectory, generation: str, current: VaultHeader) ->
         return True
     names = [name for name in os.listdir(home.path) if name != "vault.header" and parse_generation(name) is None]
     # without its copy, another version of ``vault.header`` may open it
-    is_lost = copies.read(home, copies.format_copy_name(current._replace(generation=generation))) is None
+    is_lost = header_copies.read(home, header_copies.format_copy_name(current._replace(generation=generation))) is None
     return is_lost and not any(name.startswith("vault") and "header" in name for name in names)

@@ -17,8 +17,8 @@ from ...errors import (
     UnavailableError,
     out_of_files,
 )
-from ...transports.files.descriptor import FileErrors
-from ...transports.files.private import get_denial_errno
+from ...system.files.descriptor import FileErrors
+from ...system.files.private import get_denial_errno
 from .wire import STORE
 
 REPAIR_HINT = "run `fw vault repair` to recover what is readable and list what is lost"

@@ -11,15 +11,15 @@ from typing import Any, Protocol
 
 import pytest
 
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ConflictError, DeadlineError, StoreError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
-from factorywager.ledger.journal import Stage
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.rotation import drivers
-from factorywager.rotation.driver import Driver, Means
-from factorywager.rotation.rotations import Rotations, RotationTask
+from factorywager.records.journal import Stage
 from factorywager.stores.vault.store import VaultStore
 
 Make = Callable[[str, Means], Flow[Driver]]

@@ -17,7 +17,7 @@ from factorywager.errors import (
     SecretReleasedError,
 )
 from factorywager.flow import blocking
-from factorywager.operations.rehearsal import DryRunOperations
+from factorywager.operations.dry_run import DryRunOperations
 from factorywager.stores.abilities import KeepsExpiry, Lists
 from factorywager.stores.store import Store
 

@@ -7,14 +7,14 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from factorywager import Version
+from factorywager.addons.sync.side import ABSENT, SideState, SyncSide
 from factorywager.errors import ConflictError, NotFoundError
 from factorywager.flow import blocking
-from factorywager.ledger.fingerprints import Fingerprints
 from factorywager.model import Secret
 from factorywager.operations import Operations
+from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.abilities import KeepsVersions, Lists
 from factorywager.stores.store import Store
-from factorywager.sync.side import ABSENT, SideState, SyncSide
 
 from ..caller import Caller
 from .fixtures import Fixtures, needs

@@ -12,8 +12,8 @@ from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
 from ....project.dotenv.layout import is_searched
-from ....transports.files.descriptor import is_link
-from ....transports.files.reading import read_regular_file
+from ....system.files.descriptor import is_link
+from ....system.files.reading import read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000

@@ -9,8 +9,8 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import BLANK, LanguageSyntax, LinePositions, StringSyntax, blank_non_code
-from .use import VARIABLE_NAME, EnvRead
 
 _SLASHES: Final = (("//", "\n"), ("/*", "*/"))
 _TEXT: Final = rf"\s*(?P<mark>[\"'])(?P<text>{BLANK}+)(?P=mark)"

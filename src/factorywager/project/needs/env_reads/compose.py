@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ....formats.yaml_tree import YamlText, read_documents
+from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import LinePositions
-from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(  # ``$$`` is a dollar sign
     r"\$\$|\$(?:(?P<bare>[A-Za-z_][A-Za-z0-9_]*)|\{(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<how>:?[-?+])?)"

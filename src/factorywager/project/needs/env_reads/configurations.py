@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from ....formats.yaml_tree import blank_yaml_comments
+from .env_read import EnvRead
 from .quoting import LinePositions
 from .ruby import in_template
-from .use import EnvRead
 
 _NAME: Final = r"[A-Z][A-Z0-9_]*"  # a name in small letters is one of the configuration's own
 _SPRING_PATTERN: Final = re.compile(rf"\$\{{(?P<name>{_NAME})(?P<how>:)?")  # Spring Boot, "Property Placeholders"

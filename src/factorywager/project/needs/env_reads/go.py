@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import BLANK, GO, LinePositions, blank_non_code
-from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(
     rf"(?<![\w.])(?:os|syscall)\.(?P<how>Getenv|LookupEnv)\(\s*(?:(?P<mark>[\"`])(?P<text>{BLANK}+)(?P=mark)|(?P<name>\w+))\s*\)"

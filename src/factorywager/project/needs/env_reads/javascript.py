@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from .env_read import UPPERCASE_NAME, EnvRead
 from .javascript_names import find_string_values
 from .quoting import BLANK, JAVASCRIPT, LinePositions, blank_non_code
-from .use import UPPERCASE_NAME, EnvRead
 
 _ENVIRONMENT: Final = (
     rf"(?<![\w$.])(?:(?:globalThis\.)?process\s*[?!]?(?:\.\s*env|\[[\"']{BLANK}{{3}}[\"']\])|import\.meta\.env|Bun\.env)"

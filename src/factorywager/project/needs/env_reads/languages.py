@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from importlib import import_module
 from typing import Final, TypeAlias
 
-from .use import EnvRead
+from .env_read import EnvRead
 
 EnvReader: TypeAlias = Callable[[str], Iterator[EnvRead]]
 

@@ -13,10 +13,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from .env_read import UPPERCASE_NAME, VARIABLE_NAME, EnvRead
 from .python_names import PossibleValues, find_possible_values
 from .quoting import LinePositions
 from .settings_classes import TYPES, SettingsClasses
-from .use import UPPERCASE_NAME, VARIABLE_NAME, EnvRead
 
 _METHODS: Final = {"get": 1, "pop": 1, "setdefault": 0, "__getitem__": 9}  # the argument after which it is optional
 _READERS: Final = {  # the types of what django-environ's and environs' methods return

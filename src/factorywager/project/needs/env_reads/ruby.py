@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import BLANK, RUBY, LinePositions, blank_non_code
-from .use import VARIABLE_NAME, EnvRead
 
 _READ: Final = re.compile(
     rf"(?<![\w.:])(?:::)?ENV\s*(?P<how>\[|\.fetch\s*\(?|\.key\?\s*\(?|\.dig\s*\(?|\.include\?\s*\(?|\.has_key\?\s*\(?)\s*"

@@ -10,7 +10,7 @@ import ast
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from .use import EnvRead
+from .env_read import EnvRead
 
 if TYPE_CHECKING:
     from .python import PythonModule

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from .env_read import EnvRead
 from .quoting import LinePositions
-from .use import EnvRead
 
 _NAME: Final = "[A-Z][A-Z0-9_]*"  # by convention a variable of the environment is in capitals (POSIX.1, 8.1)
 _QUOTED_HEREDOC: Final = re.compile(r"<<-?[ \t]*(?:\\|['\"])(\w+)")  # a document in which nothing is replaced

@@ -1,0 +1,1 @@
+"""Optional features, one folder each. `get`, `set`, `delete`, `import` and `run` work without them."""

@@ -1,0 +1,161 @@
+"""Collects everything in a store for a backup, consistently even while other processes write.
+
+Run records are read before the entries. Whatever a run had done by then is therefore in the entries, so it can be
+resumed.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, cast
+
+from ...errors import NotFoundError, StoreError
+from ...flow import Flow
+from ...flow.blocking import run
+from ...model import Ref
+from ...model.home import user_home
+from ...model.operation import Verb
+from ...model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
+from ...model.secret import is_protected
+from ...project.folder_services import list_folder_services
+from ...stores.abilities import Former, Formers, HasFormer
+from ...stores.full_entry import FullEntry, TransfersFullEntries
+from ...stores.provider import is_native
+from .lines import BackupEntry, BackupFolder, BackupItem, is_user_entry
+from .protected import find_exposing_runs, find_protected_refs, get_run_id
+from .records import RECORD_KINDS, RecordStore
+from .retention import hash_entry
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...stores.store import Store, Terms
+
+# Of the program's own services, those whose entries nothing else can replace.
+_INCLUDED_RESERVED_SERVICES: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM, PROTECTION})
+
+_BATCH_SIZE: Final = 100  # entries of a service that are in memory together
+
+
+class BackupCollector:
+    """Reads a store, and reports its contents afterwards.
+
+    Attributes:
+        entries: how many, without the program's records.
+        hashes: of these entries, for the backup's index.
+        runs: how many of each kind can be resumed or undone.
+        lost: a clause for each thing that could not be read.
+    """
+
+    def __init__(self, operations: Operations) -> None:
+        self._operations = operations.internally("a backup").declared().stored()
+        self.entries = 0
+        self.hashes: list[str] = []
+        self.runs: Counter[str] = Counter()
+        self.lost: list[str] = []
+
+    def collect_items(self) -> Iterator[BackupItem]:
+        """Everything, one after the other.
+
+        Raises:
+            NotFoundError: the store is empty, which is more often a mistake than worth a backup.
+            StoreError: it cannot be read.
+        """
+        store = run(self._operations.serving(self._operations.terms()))
+        for name in RECORD_KINDS:
+            yield from self._collect_records(name)
+        for whole in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
+            if is_reserved(whole.ref.service) and whole.ref.service not in _INCLUDED_RESERVED_SERVICES:
+                continue
+            if whole.present is None:
+                self.lost.append(f"{whole.ref} cannot be read")
+                continue
+            if whole.lost:
+                self.lost.append(f"{whole.lost} previous version{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
+            if is_user_entry(whole.ref):
+                self.entries += 1
+                # other stores may give an entry a new creation date with each value
+                self.hashes.append(hash_entry(store.name, whole.ref, whole.created if store.name == "vault" else None))
+            yield BackupEntry(_drop_unsafe_versions(whole))
+        if not self.entries and not self.lost:
+            raise self._operations.error(
+                NotFoundError,
+                "no secrets to back up",
+                hint="run `fw doctor` to see which store has your secrets, then select it with --store",
+            )
+        home = user_home()
+        for path, service in list_folder_services():
+            is_within = home is not None and path.startswith(f"{home}{os.sep}")
+            yield BackupFolder(f"~{path[len(home or '') :]}" if is_within else path, service)
+
+    def _collect_records(self, name: str) -> Iterator[BackupItem]:
+        room = RecordStore(self._operations, name)
+        try:
+            wholes: Iterable[FullEntry] = run(room.snapshot())
+            if name == "integrations" and (wholes := list(wholes)):  # `fw protect` of 1.4.0 left these behind
+                pieces = [BackupEntry(whole, name) for whole in wholes]
+                exposing = find_exposing_runs(pieces, find_protected_refs(self._operations))
+                wholes = [whole for whole in wholes if get_run_id(whole.ref.name) not in exposing]
+            for whole in wholes:
+                if whole.present is None:
+                    self.lost.append(f"one of the records of {name} cannot be read")
+                else:
+                    self.runs[name] += whole.ref.name.startswith("journal/")
+                    yield BackupEntry(whole, name)
+        except StoreError as error:
+            self.lost.append(f"the records of {name} cannot be read: {error.message}")
+        finally:
+            room.close()
+
+    def _snapshot_entries(self) -> Iterator[FullEntry]:
+        """The entries of a store that can copy them all at one moment."""
+
+        def snapshot(store: Store, terms: Terms) -> Flow[Iterator[FullEntry]]:
+            return cast("TransfersFullEntries", store).snapshot(terms)
+
+        return run(self._operations.administer(Verb.BACKUP, snapshot))
+
+    def _read_entries(self, store: Store) -> Iterator[FullEntry]:
+        """The entries of any other store, each as it is when it is read."""
+        infos = {Ref(info.service, info.name): info for info in run(self._operations.list())}
+        for service in sorted({ref.service for ref in infos}):
+            every = sorted(ref.name for ref in infos if ref.service == service)
+            for names in (every[at : at + _BATCH_SIZE] for at in range(0, len(every), _BATCH_SIZE)):
+                found = run(self._operations.get_readable(service, names))
+                former = read_previous_versions(self._operations, store, service, names)
+                for name in names:
+                    info = infos[Ref(service, name)]
+                    value = found.get(name)
+                    if value is None and name not in found.unreadable:
+                        continue  # it has just been deleted
+                    before = [each for each in former.get(name, ()) if each.value != value]
+                    if before and not (before[0].written and before[0].written.timestamp()):
+                        before[0] = before[0]._replace(written=info.created)  # when it came, no history was kept
+                    present = None if value is None else Former(value, info.modified or info.created)
+                    yield FullEntry(Ref(service, name), present, before, info.created, info.expires)
+
+
+def _drop_unsafe_versions(whole: FullEntry) -> FullEntry:
+    """Drop the key records of former passphrases, and the plaintext that an interrupted `fw protect` has left."""
+    if whole.ref.service == PROTECTION:
+        return whole._replace(former=())
+    if whole.present is not None and is_protected(whole.present.value):
+        return whole._replace(former=[each for each in whole.former if is_protected(each.value)])
+    return whole
+
+
+def read_previous_versions(
+    operations: Operations, store: Store, service: str, names: Sequence[str]
+) -> dict[str, list[Former]]:
+    """The former values of entries, by name, the oldest first; none of a server's, which keeps them itself."""
+    found: dict[str, list[Former]] = {}
+    if is_native(store.name) or isinstance(store, HasFormer):
+
+        def former(store: Store, terms: Terms) -> Flow[Formers]:
+            return cast("HasFormer", store).former(service, names, terms)
+
+        for name, version, value in run(operations.administer(Verb.GET_VERSION, former, service, *names)):
+            if value is not None:
+                found.setdefault(name, []).append(Former(value, version.written))
+    return found

@@ -1,0 +1,243 @@
+"""Back up all secrets in a store to one encrypted file.
+
+Backs up the store you normally use, or the one given with `--store`. The backup includes previous versions, and the
+records needed to resume or undo rotations and migrations. It is encrypted with a passphrase, a public key (`--to`), or
+a printable recovery sheet (`--sheet`).
+
+Restore it with `fw vault restore`, or open it without FactoryWager using `age --decrypt`. If FILE is a directory, a
+file with the date in its name is created there.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Final
+
+from .... import __version__
+from ....cli.options import DryRunOptions, argument, flag, option, parse_output_path, repeated
+from ....cli.output import adapt_program_name
+from ....cli.protect.sheets import MAX_SHEETS, format_sheets, new_sheets
+from ....cli.public_keys import read_public_keys
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
+from ....formats.age.plugins import PluginRecipient
+from ....model.home import default_home
+from ....stores.provider import is_user_store
+from ....system.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
+from .. import local_backups, retention
+from ..collector import BackupCollector
+from ..file import check_backup_path, write_backup
+from ..lines import BackupHeader, encode_backup
+from ..timer_warnings import record_activity
+from .keys import read_new_passphrase
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....cli.protect.sheets import Sheet
+    from ....formats.age.keys import Recipient
+    from .documents import BackupMade
+
+_KEPT_BY_TIMER: Final = 14
+_SPLIT: Final = re.compile(r"([0-9]{1,2})/([0-9]{1,2})")
+
+
+def _parse_split(text: str) -> tuple[int, int]:
+    found = _SPLIT.fullmatch(text)
+    needed, count = (int(found[1]), int(found[2])) if found else (0, 0)
+    if not 2 <= needed <= count <= MAX_SHEETS:
+        raise ArgumentValueError(f"expected M/N such as 2/3, where 2 <= M <= N <= {MAX_SHEETS}")
+    return needed, count
+
+
+def _parse_count(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and int(text[:9]) > 0):
+        raise ArgumentValueError("expected a positive integer")
+    return int(text)
+
+
+class Options(DryRunOptions):
+    EXCLUSIVE = (("to", "sheet"), ("to", "split"))
+
+    file: str = argument("FILE", "file to create, or a directory to create it in", read=parse_output_path)
+    to: tuple[str, ...] = repeated(
+        "--to", "KEY", "encrypt to this age or SSH public key, or to the keys in this file (repeatable)"
+    )
+    sheet: bool = flag("--sheet", help="print a recovery sheet with words that decrypt the backup")
+    split: tuple[int, int] | None = option(
+        "--split", "M/N", "print N recovery sheets, any M of which decrypt the backup", read=_parse_split
+    )
+    keep: int | None = option(
+        "--keep", "N", "keep the newest N backups in the directory and delete older ones", read=_parse_count
+    )
+    force: bool = flag("--force", help="overwrite FILE if it exists")
+    install_timer: str | None = option(
+        "--install-timer",
+        "KIND",
+        f"schedule a daily backup and keep the newest {_KEPT_BY_TIMER}; KIND is one of {', '.join(KINDS)} (default: "
+        f"this system's scheduler)",
+        choices=KINDS,
+        implied=AUTO,
+    )
+
+
+def run(session: Session, options: Options) -> Result[BackupMade]:
+    is_folder = os.path.isdir(options.file)
+    if not is_folder and (options.keep is not None or options.install_timer is not None):
+        raise NotFoundError(
+            f"directory not found: {options.file}",
+            hint="--keep and --install-timer need an existing directory for the backups",
+        )
+    session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
+    if is_folder and not options.dry_run:
+        local_backups.ensure_identity()
+    place = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
+    check_backup_path(place, over=options.force and not is_folder)
+    if options.install_timer is not None:
+        return _install_timer(session, options, options.install_timer)
+    recipients, sheets = _choose_recipients(session, options)
+    gathering = BackupCollector(session.operations)
+    lines = encode_backup(BackupHeader(session.store, datetime.now(UTC), __version__), gathering.collect_items())
+    if options.dry_run:
+        size = sum(map(len, lines))
+    else:
+        size = write_backup(place, recipients, lines, over=options.force and not is_folder)
+        if is_folder:
+            retention.write_index(os.path.basename(place), gathering.hashes)
+        if not gathering.lost:
+            _record_backup(session, options.file)
+    removed: Sequence[str] = ()
+    is_safe = not gathering.lost and not (sheets and options.json)  # the words come last, and may not be read
+    if options.keep is not None and is_safe and not options.dry_run:
+        removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(place))
+        for name in spared:
+            session.output.warning(
+                f"kept {os.path.join(options.file, name)} because it contains secrets that newer backups do not; "
+                f"restore it with `fw vault restore`, or delete it"
+            )
+    entries = f"{gathering.entries} {'secret' if gathering.entries == 1 else 'secrets'}"
+    notes = [
+        f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {place}",
+        *gathering.lost,
+    ]
+    if removed:
+        notes.append(f"removed {len(removed)} older {'backup' if len(removed) == 1 else 'backups'}")
+    if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
+        notes.append("you also have a vault; run `fw vault backup FILE --store vault` to back it up")
+    failure = None
+    if gathering.lost:
+        more = f", and {len(gathering.lost) - 1} more" if gathering.lost[1:] else ""
+        failure = CorruptError(
+            f"{gathering.lost[0]}{more}; everything else was backed up",
+            hint="run `fw doctor` to see what is damaged",
+        )
+    document = _build_document(session, options, sheets, gathering, file=place, size=size, removed=removed)
+    return Result(lambda: document, note=notes, failure=failure)
+
+
+def _record_backup(session: Session, destination: str) -> None:
+    with suppress(StoreError, OSError):  # the backup is made, whether or not `status` knows of it
+        if is_user_store(session.store):
+            local_backups.record_backup(session.store)
+    if os.path.isdir(destination):
+        record_activity(os.path.realpath(destination), _name_store(session))
+
+
+def _build_document(
+    session: Session,
+    options: Options,
+    sheets: Sequence[Sheet],
+    gathering: BackupCollector | None = None,
+    *,
+    file: str | None = None,
+    size: int = 0,
+    removed: Sequence[str] = (),
+    timer: str | None = None,
+) -> BackupMade:
+    runs = {} if gathering is None else gathering.runs
+    return {
+        "store": session.store,
+        "file": file,
+        "size": size,
+        "entries": 0 if gathering is None else gathering.entries,
+        "runs": {name: number for name, number in runs.items() if number},
+        "lost": [] if gathering is None else gathering.lost,
+        "sheets": [sheet.words for sheet in sheets],
+        "removed": list(removed),
+        "timer": timer,
+        "dry_run": options.dry_run,
+    }
+
+
+def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipient], list[Sheet]]:
+    """The backup's recipients; the sheets are shown before anything is encrypted to them."""
+    if options.to:
+        keys = [key for each in options.to for key in read_public_keys(session, each, "--to")]
+        return [_connect(session, options, key) if isinstance(key, PluginRecipient) else key for key in keys], []
+    wants_sheet = options.sheet or options.split is not None
+    if options.install_timer is not None and not wants_sheet:
+        raise ArgumentValueError(
+            "scheduled backups cannot prompt for a passphrase",
+            hint="add --sheet to create a key, or --to KEY to use an existing one",
+        )
+    if options.dry_run:
+        return [], []
+    if wants_sheet:
+        key, sheets = new_sheets(*(options.split or (1, 1)))
+        session.output.stream(adapt_program_name(format_sheets(key, sheets)))
+        session.output.note(
+            f"print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
+        )
+        return [key.public], sheets
+    return [read_new_passphrase(session)], []
+
+
+def _connect(session: Session, options: Options, key: PluginRecipient) -> Recipient:
+    """Return the plugin for a key; a dry run and a schedule also fail if it is not installed."""
+    from ....cli.age_plugins import connect_plugin
+    from ....formats.age.tagged import TaggedKey
+    from ....system.trusted_programs import find_recorded
+
+    if key.plugin == "tag":
+        return TaggedKey(key.text)
+    plugin = connect_plugin(session, key, "to encrypt a backup")
+    path = plugin.find_program()
+    if options.install_timer is not None and find_recorded(plugin.name, None) is None:
+        session.output.warning(f"scheduled backups may not find {path}; link it into /usr/local/bin")
+    return plugin
+
+
+def _install_timer(session: Session, options: Options, kind: str) -> Result[BackupMade]:
+    """`--install-timer`."""
+    from ....cli.timers import choose_scheduler, install, warn_if_passphrase_needed
+
+    choose_scheduler(kind)  # fail before a recovery sheet is printed
+    recipients, sheets = _choose_recipients(session, options)
+    warn_if_passphrase_needed(session)
+    place = os.path.realpath(options.file)
+    timer = ScheduledCommand(
+        f"factorywager-backup-{hash_timer_name(place, session.store)}",
+        f"Back up the {session.store} store to {place}",
+        place,
+        (
+            *("vault", "backup", place, "--quiet", "--no-input"),
+            f"--store={_name_store(session)}",
+            *(f"--to={recipient}" for recipient in recipients),
+            f"--keep={options.keep or _KEPT_BY_TIMER}",
+        ),
+        session.settings.given(),
+        "daily",
+    )
+    result = install(session, timer, kind, options, lambda made: _build_document(session, options, sheets, timer=made))
+    if not options.dry_run:
+        record_activity(place, _name_store(session))
+    return result
+
+
+def _name_store(session: Session) -> str:
+    """The store's own name: a scheduler may not reach the keyring, and `auto` would save the vault instead."""
+    return session.store if is_user_store(session.store) else session.settings.store

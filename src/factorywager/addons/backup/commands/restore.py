@@ -1,0 +1,153 @@
+"""Restore secrets and their previous versions from a backup, without overwriting newer values.
+
+Missing secrets are added. If a secret exists in both, the newer value wins and the other is kept as a previous version.
+If the dates do not show which is newer, the current value is kept and the exit status is 22. The backup can come from
+another store, computer or user.
+
+`fw vault restore NAME VERSION` is a deprecated alias for `fw restore NAME VERSION --store vault`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from ....cli.history.commands import restore
+from ....cli.options import argument, option, optional, parse_version_number
+from ....cli.results import Result, Table
+from ....cli.secrets.naming import format_command_argument
+from ....cli.session import Session
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....cli.times import format_iso, format_local
+from ....errors import ArgumentValueError
+from ....model.plurals import format_count
+from ..file import open_backup
+from ..merging import RestoreOutcome
+from ..restorer import BackupRestorer
+from .keys import load_identities
+
+if TYPE_CHECKING:
+    from ....cli.history.commands.documents import Restored
+    from .documents import BackupRestored, EntryMerged
+
+_MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
+
+# Details about an entry, in stores that keep former values, and in others.
+_DETAILS: Final = {
+    RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
+    RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
+    RestoreOutcome.CONFLICT: (
+        "kept the current value; run `fw history {}` to find the backup's value",
+        "kept the current value",
+    ),
+}
+
+
+def _parse_version(text: str) -> int:
+    try:
+        return parse_version_number(text)
+    except ArgumentValueError:
+        if os.path.lexists(text):
+            raise ArgumentValueError("only one backup can be restored at a time") from None
+        raise
+
+
+class Options(restore.Options):
+    name: str = argument("FILE", "the backup file")
+    version: int | None = optional(
+        "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_parse_version
+    )
+    key: str | None = option(
+        "--key", "FILE", "file containing the age or SSH private key, or the recovery sheet's words"
+    )
+
+
+def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
+    if options.version is not None:
+        now = "fw restore NAME VERSION --store vault"
+        session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{now}`")
+        session.settings = session.settings.under(store="vault")
+        former: Result[Any] = restore.run(session, options)
+        return former
+    if not os.path.lexists(options.name):
+        raise ArgumentValueError(
+            f"file not found: {options.name}",
+            hint="to restore a previous version of a secret, run `fw restore NAME`",
+        )
+    if os.path.isdir(options.name):
+        raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")
+    restoring = BackupRestorer(session.operations)
+    with open_backup(options.name, partial(load_identities, session, options.name, options.key)) as backup:
+        restoring.restore(backup)
+        made = backup.head.made
+    fates = Counter(restoring.outcomes.values())
+    entries: list[EntryMerged] = [
+        {"fate": fate.value, "service": ref.service, "name": ref.name} for ref, fate in restoring.outcomes.items()
+    ]
+    entries += [
+        {"fate": "failed", "service": error.service, "name": error.name}
+        for error in restoring.failed
+        if error.service is not None and error.name is not None
+    ]
+    document: BackupRestored = {
+        "store": session.store,
+        "file": options.name,
+        "made": format_iso(made),
+        "entries": entries,
+        "runs": {name: number for name, number in restoring.runs.items() if number},
+        "dry_run": options.dry_run,
+    }
+    rows = _build_rows(session, restoring)
+    changed = fates[RestoreOutcome.RESTORED] + fates[RestoreOutcome.REPLACED]
+    notes = [f"{fates[RestoreOutcome.SAME]} already matched the backup"] if fates[RestoreOutcome.SAME] else []
+    if runs := sum(restoring.runs.values()):
+        notes.append(
+            f"also restored the records of {runs} earlier {'run' if runs == 1 else 'runs'} (for resume and undo)"
+        )
+    notes += _describe_protection(session, restoring)
+    every = f"{len(entries)} {'secret' if len(entries) == 1 else 'secrets'}"
+    return Result(
+        lambda: document,
+        answer=f"{options.tense('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "
+        f"{format_local(made)})",
+        table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
+        note=notes,
+        status=EXIT_NEEDS_ATTENTION if fates[RestoreOutcome.CONFLICT] else 0,
+        failure=next(iter(restoring.failed), None),
+    )
+
+
+def _describe_protection(session: Session, restoring: BackupRestorer) -> list[str]:
+    notes = [
+        f"{ref} is protected in the backup; run `fw protect {format_command_argument(session, ref)}` to delete its "
+        "readable copies here"
+        for ref in restoring.newly_protected
+    ]
+    if restoring.skipped_runs:
+        runs = format_count(len(restoring.skipped_runs), "earlier run")
+        notes.append(f"skipped the undo data of {runs}, which contains secrets that are protected now")
+    if restoring.has_other_key:
+        notes.append(
+            "the backup's protected secrets still need their own passphrase or recovery sheet; run "
+            "`fw protect --rekey` to use one key for all"
+        )
+    return notes
+
+
+def _build_rows(session: Session, restoring: BackupRestorer) -> list[tuple[str, str, str]]:
+    """The entries that a person should know of, the most urgent first."""
+    rows = [
+        ("failed", "-" if each.service is None else f"{each.service}/{each.name}", each.message)
+        for each in restoring.failed
+    ]
+    for fate in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
+        refs = sorted(ref for ref, each in restoring.outcomes.items() if each is fate)
+        detail = _DETAILS[fate][not restoring.keeps_history]
+        rows += [
+            (fate.value, str(ref), detail.format(format_command_argument(session, ref))) for ref in refs[:_MAX_ROWS]
+        ]
+        if len(refs) > _MAX_ROWS:
+            rows.append((fate.value, f"and {len(refs) - _MAX_ROWS} more", "use --json to see all"))
+    return rows

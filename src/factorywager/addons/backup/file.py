@@ -1,0 +1,202 @@
+"""Reads and writes encrypted backup files.
+
+A file is written atomically, and is read back and verified before it gets its final name.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from hashlib import blake2b
+from typing import Final
+
+from ...errors import (
+    AccessDeniedError,
+    AuthenticationError,
+    ConflictError,
+    CorruptError,
+    NotFoundError,
+    PlatformError,
+    StorageFullError,
+)
+from ...formats.age.armor import remove_armor
+from ...formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
+from ...formats.age.keys import DeviceIdentity, Identity, Recipient, Stanza
+from ...system.files.descriptor import FileErrors, read_at
+from ...system.files.private import write_all
+from ...system.files.reading import FileKind, open_user_file
+from ...system.files.writing import check_can_write, flush_and_drop_cache, open_atomic
+from .lines import BackupHeader, BackupItem, decode_backup
+
+_FAILURES: Final = FileErrors(
+    hints={
+        AccessDeniedError: "choose a directory that you can write to",
+        StorageFullError: "free some space or choose another disk; no partial file was left behind",
+        NotFoundError: "check the path, and that the disk is connected",
+        PlatformError: "choose another disk",
+    }
+)
+_BACKUP_FILE: Final = FileKind("a backup", 1 << 62, _FAILURES)
+_CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once
+_OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
+
+
+def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
+    """Write a backup, read it back from the disk and compare; then it gets its name.
+
+    Returns:
+        The bytes of the file.
+
+    Raises:
+        ConflictError: there is such a file, and it may not be replaced (``over``).
+        NotFoundError: there is no such folder.
+        AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
+    """
+    written, sealing = blake2b(), AgeEncryptor(recipients)
+    try:
+        with open_atomic(path, 0o600, _FAILURES, over=over, is_encrypted=True) as descriptor:
+            write_all(descriptor, sealing.header)
+            for line in lines:
+                written.update(line)
+                for piece in sealing.add(line):
+                    write_all(descriptor, piece)
+            write_all(descriptor, sealing.end())
+            flush_and_drop_cache(descriptor)
+            _verify_written(descriptor, sealing, written.digest(), path)
+            return os.fstat(descriptor).st_size
+    except ConflictError:
+        raise _exists_error(path) from None
+
+
+def check_backup_path(path: str, *, over: bool) -> None:
+    """Raise the errors that `write_backup` would raise for this path, before the user is prompted."""
+    folder = os.path.dirname(path) or os.curdir
+    if not os.path.isdir(folder):
+        raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")
+    if os.path.lexists(path) and not over:
+        raise _exists_error(path)
+    check_can_write(path, _FAILURES)
+
+
+def _exists_error(path: str) -> ConflictError:
+    return ConflictError(f"{path} already exists", hint="choose another name, or pass --force to overwrite it")
+
+
+def _verify_written(descriptor: int, sealing: AgeEncryptor, digest: bytes, path: str) -> None:
+    found = blake2b()
+    try:
+        is_same = read_at(descriptor, len(sealing.header), 0) == sealing.header
+        for piece in decrypt_chunks(_make_reader(descriptor, parse_header(sealing.header)[1]), sealing.key):
+            found.update(piece)
+    except CorruptError:
+        is_same = False
+    if not is_same or found.digest() != digest:
+        raise _FAILURES.make(
+            PlatformError, f"{path}: verification failed: the data read back differs from what was written"
+        )
+
+
+class Backup:
+    """An open backup, whose contents can be read several times.
+
+    Attributes:
+        head: its first line.
+    """
+
+    def __init__(self, path: str, descriptor: int, key: bytes, begin: int) -> None:
+        self._path = path
+        self._descriptor = descriptor
+        self._key = key
+        self._begin = begin
+        self.head: BackupHeader = next(self._decode())  # type: ignore[assignment]
+
+    def read_items(self) -> Iterator[BackupItem]:
+        """Everything in it, one after the other.
+
+        Raises:
+            CorruptError: something is damaged, or its end is missing.
+        """
+        decoded = self._decode()
+        next(decoded)
+        yield from decoded  # type: ignore[misc]
+
+    def _decode(self) -> Iterator[BackupHeader | BackupItem]:
+        try:
+            yield from decode_backup(
+                _split_lines(decrypt_chunks(_make_reader(self._descriptor, self._begin), self._key))
+            )
+        except CorruptError as error:
+            raise _corrupt_backup_error(self._path, error) from None
+
+
+@contextmanager
+def open_backup(
+    path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity | DeviceIdentity]]
+) -> Iterator[Backup]:
+    """A backup, open for reading.
+
+    Args:
+        identities: returns those to try, given the stanzas of the header.
+
+    Raises:
+        NotFoundError, AccessDeniedError, PlatformError: it cannot be read.
+        AuthenticationError: none of these opens it.
+        CorruptError: it is no backup, or is damaged.
+    """
+    descriptor = open_user_file(path, _BACKUP_FILE)
+    try:
+        try:
+            header = _make_reader(descriptor, 0)(MAX_HEADER_SIZE)
+            found, begin = parse_header(header)
+            key = unwrap_file_key(header, identities(found))
+        except CorruptError as error:
+            raise _corrupt_backup_error(path, error) from None
+        except AuthenticationError as error:
+            if error.hint is not None:  # of the recovery sheets, or of the file with the key
+                raise
+            what = "passphrase" if found[0].arguments[0] == "scrypt" else "key"
+            raise AuthenticationError(
+                f"cannot decrypt {path} with this {what}",
+                hint=f"use the {what} that the backup was made with; if this is it, {_OTHER_COPY_HINT}",
+            ) from None
+        yield Backup(path, descriptor, key, begin)
+    finally:
+        os.close(descriptor)
+
+
+def _corrupt_backup_error(path: str, error: CorruptError) -> CorruptError:
+    return CorruptError(f"cannot restore {path}: {error.message}", hint=_OTHER_COPY_HINT)
+
+
+def _make_reader(descriptor: int, at: int) -> Callable[[int], bytes]:
+    """Reads on from an offset in the file's binary form; only at the end it returns less than was asked for."""
+    pieces, buffer = remove_armor(_read_chunks(descriptor)), bytearray()
+
+    def read(size: int) -> bytes:
+        while len(buffer) < size and (more := next(pieces, b"")):
+            buffer.extend(more)
+        found = bytes(buffer[:size])
+        del buffer[:size]
+        return found
+
+    read(at)
+    return read
+
+
+def _read_chunks(descriptor: int) -> Iterator[bytes]:
+    at = 0
+    while piece := read_at(descriptor, _CHUNK_SIZE, at):
+        yield piece
+        at += len(piece)
+
+
+def _split_lines(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    """Each line, without its end; a last one without an end is left out, and so is missed."""
+    begun = bytearray()
+    for piece in pieces:
+        first, *others = piece.split(b"\n")
+        begun += first
+        for line in others:
+            yield bytes(begun)
+            begun = bytearray(line)

@@ -1,0 +1,146 @@
+"""Encodes and decodes the plaintext of a backup: one line of JSON per value. No I/O."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Iterable, Iterator
+from datetime import datetime
+from typing import Any, Final, NamedTuple, TypeAlias
+
+from ...errors import ArgumentTypeError, ArgumentValueError, CorruptError
+from ...model import Ref, Secret
+from ...model.ref import is_reserved
+from ...model.stored_format import StoredFormat
+from ...stores.abilities import Former
+from ...stores.full_entry import FullEntry
+from ...stores.team.identity import IDENTITY
+
+FORMAT: Final = StoredFormat("the backup", 1)
+
+_FORMAT_KEY: Final = "factorywager-backup"
+
+
+class BackupHeader(NamedTuple):
+    """The first line of a backup.
+
+    Attributes:
+        store: the name of the store that it was made of.
+        made: aware.
+        program: the version of this program.
+    """
+
+    store: str
+    made: datetime
+    program: str
+
+
+def is_user_entry(ref: Ref) -> bool:
+    """Whether an entry is its user's, as the key for teams is, and not one of this program's records."""
+    return ref == IDENTITY or not is_reserved(ref.service)
+
+
+class BackupEntry(NamedTuple):
+    """An entry of the store, or a record that the program keeps beside it.
+
+    Attributes:
+        room: the kind of record, such as ``rotations``; empty for an entry.
+    """
+
+    whole: FullEntry
+    room: str = ""
+
+
+class BackupFolder(NamedTuple):
+    """The service assigned to a folder that has no manifest.
+
+    Attributes:
+        path: begins with ``~`` if the folder is in the user's home.
+    """
+
+    path: str
+    service: str
+
+
+BackupItem: TypeAlias = BackupEntry | BackupFolder
+
+
+def encode_backup(head: BackupHeader, pieces: Iterable[BackupItem]) -> Iterator[bytes]:
+    """The lines of a backup."""
+    yield _encode_line(
+        {_FORMAT_KEY: FORMAT.number, **head._asdict(), "made": head.made.isoformat(timespec="microseconds")}
+    )
+    number = 1
+    for piece in pieces:
+        for said in _serialize_item(piece):
+            yield _encode_line(said)
+            number += 1
+    yield _encode_line({"lines": number})
+
+
+def _serialize_item(piece: BackupItem) -> Iterator[dict[str, Any]]:
+    if isinstance(piece, BackupFolder):
+        yield {"folder": piece.path, "service": piece.service}
+        return
+    whole, room = piece
+    names = {"room": room} if room else {}
+    names |= whole.ref._asdict()
+    for each in whole.former:
+        yield names | _encode_dates(written=each.written) | _encode_value(each.value)
+    if whole.present is not None:
+        dates = _encode_dates(written=whole.present.written, created=whole.created, expires=whole.expires)
+        yield names | {"current": True} | dates | _encode_value(whole.present.value)
+
+
+def _encode_dates(**dates: datetime | None) -> dict[str, str]:
+    return {name: date.isoformat(timespec="microseconds") for name, date in dates.items() if date is not None}
+
+
+def _encode_value(value: Secret) -> dict[str, str]:
+    with value.lease() as view:
+        try:
+            return {"value": str(view, "utf-8")}
+        except UnicodeDecodeError:  # it carries the bytes, and must not be the next one's context
+            return {"base64": b64encode(view).decode()}
+
+
+def _encode_line(said: dict[str, Any]) -> bytes:
+    return json.dumps(said, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
+
+
+def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]:
+    """The head of a backup, and then its pieces.
+
+    Raises:
+        CorruptError: it is no backup, or some of it is missing.
+        UnavailableError: a later version wrote it.
+    """
+    number, former, is_whole = 0, list[Former](), False
+    for number, line in enumerate(lines):
+        try:
+            said: dict[str, Any] = json.loads(line)
+            if not number:
+                FORMAT.check_version(said[_FORMAT_KEY])
+                yield BackupHeader(str(said["store"]), datetime.fromisoformat(said["made"]), str(said["program"]))
+            elif "lines" in said:
+                is_whole = said["lines"] == number
+            elif "folder" in said:
+                yield BackupFolder(str(said["folder"]), str(said["service"]))
+            else:
+                value = Secret(said["value"] if "value" in said else b64decode(said["base64"], validate=True))
+                former.append(Former(value, _decode_date(said, "written")))
+                if said.get("current"):
+                    present, ref = former.pop(), Ref.of(said["service"], said["name"])
+                    whole = FullEntry(
+                        ref, present, tuple(former), _decode_date(said, "created"), _decode_date(said, "expires")
+                    )
+                    former.clear()
+                    yield BackupEntry(whole, str(said.get("room", "")))
+        except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
+            raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
+    if not is_whole:
+        raise CorruptError("the file is truncated")
+
+
+def _decode_date(said: dict[str, Any], name: str) -> datetime | None:
+    return datetime.fromisoformat(said[name]) if name in said else None

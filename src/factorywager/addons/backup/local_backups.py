@@ -1,0 +1,131 @@
+"""Tracks the backups made on this computer: when the last one was made, and their file names in a folder.
+
+Backups made by other computers are left alone.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from typing import Final
+from zlib import crc32
+
+from ...errors import StoreError, UnavailableError
+from ...model.home import default_home, records_home
+from ...records.deletions import RECORDS_DIRECTORY
+from ...system.files.private import create_private, discard, make_directory, read_private
+
+_IDENTITY: Final = "this-home"  # no store has such a name
+_IDENTITY_BYTES: Final = 16
+_DAY: Final = timedelta(days=1)
+
+
+def record_backup(store: str) -> None:
+    """Write down that a store has just been backed up.
+
+    Raises:
+        StoreError, OSError: that cannot be written down.
+    """
+    os.utime(_ensure_file(store, b""))
+
+
+def ensure_identity() -> None:
+    """Create the random ID that `read_identity` returns, unless it exists or the home is not writable."""
+    with suppress(StoreError, OSError):
+        _ensure_file(_IDENTITY, os.urandom(_IDENTITY_BYTES))
+
+
+def read_identity() -> bytes:
+    """Return the random ID that tells this home's backups from others; see `ensure_identity`."""
+    found = bytearray(_IDENTITY_BYTES)
+    with suppress(StoreError):
+        read_private(records_home(RECORDS_DIRECTORY, _IDENTITY), memoryview(found))
+    return bytes(found)
+
+
+def _ensure_file(name: str, content: bytes) -> str:
+    """The path of a file, which is made unless it is there."""
+    path = records_home(RECORDS_DIRECTORY, name)
+    for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
+        make_directory(directory)
+    with suppress(FileExistsError):
+        create_private(path, content)
+    return path
+
+
+def latest(store: str) -> datetime | None:
+    """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it.
+
+    .. versionadded:: 1.4
+    """
+    try:
+        made = datetime.fromtimestamp(os.stat(records_home(RECORDS_DIRECTORY, store)).st_mtime, UTC)
+    except (OSError, UnavailableError):
+        return None
+    return None if made > datetime.now(UTC) + _DAY else made
+
+
+_UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")
+
+
+def new_name(store: str) -> str:
+    """The name of a backup that is made now: ``laptop-vault-5d2c-2026-11-02-093000-125.age``, in UTC."""
+    now = datetime.now(UTC)
+    return f"{_build_name_prefix(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
+
+
+def remove_unfinished(folder: str, store: str) -> None:
+    """Remove the temporary files of this computer's killed backups.  A recent one may belong to a running backup."""
+    ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age\.[0-9a-f]{16}")
+    before = (datetime.now(UTC) - timedelta(hours=1)).timestamp()
+    for name in filter(ours.fullmatch, os.listdir(folder)):
+        with suppress(OSError):
+            if os.path.getmtime(path := os.path.join(folder, name)) < before:
+                discard(path)
+
+
+def list_newest_first(folder: str, store: str, made: str) -> list[str]:
+    """The names of this computer's backups of a store.
+
+    Args:
+        made: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
+    """
+    ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
+    found = [name for name in os.listdir(folder) if ours.fullmatch(name)]
+    return sorted(found, key=lambda name: (name <= made, name), reverse=True)
+
+
+def record_spared(store: str, folder: str, name: str | None) -> None:
+    """Record for `status` which backup in a folder has entries that have vanished since, or that none has.
+
+    Raises:
+        StoreError, OSError: that cannot be recorded.
+    """
+    if name is not None or os.path.dirname(find_spared(store) or "") == folder:
+        discard(records_home(RECORDS_DIRECTORY, f"{store}.spared"))
+    if name is not None:
+        _ensure_file(f"{store}.spared", os.fsencode(os.path.join(folder, name)))
+
+
+def find_spared(store: str) -> str | None:
+    """The path that `record_spared` recorded, while that backup exists."""
+    try:
+        with open(records_home(RECORDS_DIRECTORY, f"{store}.spared"), "rb") as file:
+            path = os.fsdecode(file.read())
+    except (OSError, UnavailableError):
+        return None
+    return path if os.path.isfile(path) else None
+
+
+def _build_name_prefix(store: str) -> str:
+    """The common beginning of a store's backups: the computer, the store, and a digest of the user's directory.
+
+    Two computers of one name may save into one folder, so the digest includes the home's `read_identity`.
+    """
+    from platform import node  # `status` needs only the time
+
+    computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
+    own = crc32(os.fsencode(default_home()) + read_identity()) & 0xFFFF
+    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{own:04x}-"

@@ -1,0 +1,115 @@
+"""Merge an entry that is both in a store and in a backup, without losing either value.  No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from ...model import Secret
+from ...stores.abilities import Former
+from ...stores.full_entry import FullEntry
+from ...stores.store import VERSIONS_KEPT
+
+_LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
+
+
+class RestoreOutcome(StrEnum):
+    """The outcome of restoring an entry."""
+
+    RESTORED = "restored"  # it was absent, or could not be read
+    REPLACED = "replaced"  # it was older; its value is in the history
+    SAME = "same"
+    NEWER = "newer here"  # it stays; the backup's value is in the history
+    CONFLICT = "conflict"  # likewise: both are equally old, or one has no date
+
+
+class MergedEntry(NamedTuple):
+    """The outcome of merging an entry.
+
+    Attributes:
+        whole: its new state; ``None`` if it stays as it is.
+    """
+
+    fate: RestoreOutcome
+    whole: FullEntry | None
+
+
+def merge_entry(here: FullEntry | None, there: FullEntry) -> MergedEntry:
+    """Merge the two versions of an entry.
+
+    Args:
+        here: as the store has it, if it does.
+        there: as the backup has it; its value can be read.
+    """
+    assert there.present is not None
+    if here is None:
+        return MergedEntry(RestoreOutcome.RESTORED, there)
+    created = min((date for date in (here.created, there.created) if date is not None), default=None)
+    if here.present is None:
+        former = _merge_versions(here.former, there.former)
+        return MergedEntry(RestoreOutcome.RESTORED, there._replace(former=former, created=created))
+    age = _compare_dates(here.present.written, there.present.written)
+    if here.present.value == there.present.value:
+        # the later date counts, or a backup from between the two would replace this value
+        return MergedEntry(RestoreOutcome.SAME, here._replace(present=there.present) if age < 0 else None)
+    if age < 0:
+        former = _merge_versions([*here.former, here.present], there.former)
+        return MergedEntry(RestoreOutcome.REPLACED, there._replace(former=former, created=created))
+    former = _merge_versions(here.former, [*there.former, there.present], but=here.present)
+    changed = [*map(id, former)] != [*map(id, here.former)]
+    return MergedEntry(
+        RestoreOutcome.NEWER if age else RestoreOutcome.CONFLICT, here._replace(former=former) if changed else None
+    )
+
+
+def is_superseded(here: FullEntry, there: FullEntry) -> bool:
+    """Whether the backup has the store's value as a previous version, and the store never had the backup's value."""
+    assert here.present is not None
+    assert there.present is not None
+    had = any(each.value == there.present.value for each in here.former)
+    return not had and any(each.value == here.present.value for each in there.former)
+
+
+def merge_record(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
+    """The same for a record, of which only the latest state counts; ``None`` if it stays as it is."""
+    assert there.present is not None
+    if here is None or here.present is None or _compare_dates(here.present.written, there.present.written) < 0:
+        return there._replace(former=())
+    return None
+
+
+def _merge_versions(own: Sequence[Former], others: Iterable[Former], but: Former | None = None) -> tuple[Former, ...]:
+    """Former values, and those of others that the entry has not had since, by their dates; the oldest go if they are
+    too many.
+
+    Args:
+        but: the present value.
+    """
+    latest: dict[Secret, datetime] = {}
+    for each in own if but is None else (*own, but):
+        latest[each.value] = max(_get_date(each), latest.get(each.value, _LONG_AGO))
+    more: list[Former] = []
+    for each in sorted(others, key=_get_date, reverse=True):
+        if latest.get(each.value, _LONG_AGO) < _get_date(each) or each.value not in latest:
+            latest[each.value] = _get_date(each)
+            more.append(each)
+    # those of others first: of two that are equally old the same one goes every time
+    return tuple(sorted([*reversed(more), *own], key=_get_date)[1 - VERSIONS_KEPT :])
+
+
+def _get_date(former: Former) -> datetime:
+    return former.written or _LONG_AGO
+
+
+def _compare_dates(one: datetime | None, other: datetime | None) -> int:
+    """Less than 0 if the first is older, more if it is newer; 0 if that is unknown.
+
+    Some stores keep whole seconds only.
+    """
+    if one is None or other is None:
+        return 0
+    if not one.microsecond or not other.microsecond:
+        one, other = one.replace(microsecond=0), other.replace(microsecond=0)
+    return (one > other) - (one < other)

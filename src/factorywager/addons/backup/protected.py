@@ -1,0 +1,96 @@
+"""Keep protected secrets protected when a backup is restored."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import CorruptError
+from ...flow.blocking import run
+from ...middleware.protection.envelope import Envelope, encrypt_value
+from ...model import Ref
+from ...model.secret import is_protected
+from ...records import reader as ledger
+from ...records.exposure import ValueSearch, has_moved_login
+from ...stores.abilities import Former
+from .lines import BackupEntry
+
+if TYPE_CHECKING:
+    from ...middleware.protection.keys import KeyRecords
+    from ...model import Secret
+    from ...operations import Operations
+    from ...stores.full_entry import FullEntry
+    from .lines import BackupItem
+
+
+def is_protected_entry(whole: FullEntry | None) -> bool:
+    return whole is not None and whole.present is not None and is_protected(whole.present.value)
+
+
+def is_reencrypted(whole: FullEntry, earlier: FullEntry) -> bool:
+    """Return whether an entry looks like an earlier one after `fw protect` or `--rekey`, which keep its date."""
+    now, then = whole.present, earlier.present
+    if now is None or then is None or now.written is None or then.written is None or not is_protected(now.value):
+        return False
+    with suppress(CorruptError):
+        if is_protected(then.value) and Envelope.parse(then.value).key_id == Envelope.parse(now.value).key_id:
+            return False
+    return int(now.written.timestamp()) == int(then.written.timestamp())  # some stores keep whole seconds
+
+
+def encrypt_entry(whole: FullEntry, like: Secret, keys: KeyRecords) -> FullEntry:
+    """Return the entry with every version encrypted, to the key of the stored form ``like``."""
+
+    def encrypt(each: Former) -> Former:
+        if is_protected(each.value):
+            return each
+        public = keys.find(Envelope.parse(like).key_id).public
+        return each._replace(value=encrypt_value(public, whole.ref, each.value))
+
+    return whole._replace(present=whole.present and encrypt(whole.present), former=[*map(encrypt, whole.former)])
+
+
+def find_exposing_runs(pieces: Iterable[BackupItem], protected: Collection[Ref]) -> set[str]:
+    """Return the IDs of the runs among a backup's pieces that keep a now protected value in plaintext."""
+    values: list[bytes] = []
+    runs: dict[tuple[str, str], dict[str, bytes]] = {}
+    for piece in pieces:
+        if not isinstance(piece, BackupEntry) or (present := piece.whole.present) is None:
+            continue
+        if piece.room in ("migrations", "rotations", "syncs", "integrations"):
+            name = piece.whole.ref.name
+            key = "journal" if name.startswith("journal/") else name.partition("/")[2].removeprefix("kept/")
+            runs.setdefault((piece.room, get_run_id(name)), {})[key] = bytes(present.value.bytes)
+        elif not piece.room and piece.whole.ref in protected:
+            values += [
+                bytes(each.value.bytes) for each in (*piece.whole.former, present) if not is_protected(each.value)
+            ]
+    search = ValueSearch(values)
+
+    def is_exposing(room: str, records: Mapping[str, bytes]) -> bool:
+        journal = records.get("journal", b"{}")
+        if room != "integrations":
+            is_named = any(_is_in_journal(ref, journal) for ref in protected)
+        else:
+            is_named = any(has_moved_login(json.loads(journal).get("items", ()), records, ref) for ref in protected)
+        return ledger.PROTECTED_NAME not in records and (is_named or search.occurs_in(records.values()))
+
+    return {identity for (room, identity), records in runs.items() if is_exposing(room, records)}
+
+
+def find_protected_refs(operations: Operations) -> set[Ref]:
+    """Return all protected entries of a store."""
+    services = {info.service for info in run(operations.list())}
+    return {Ref(service, name) for service in services for name in run(operations.find_protected(service))}
+
+
+def get_run_id(record: str) -> str:
+    """Return the ID of the run that a record belongs to."""
+    return record.removeprefix("journal/").partition("/")[0]
+
+
+def _is_in_journal(ref: Ref, journal: bytes) -> bool:
+    # a sync has the service at the end of a longer text
+    return json.dumps(ref.name).encode() in journal and json.dumps(ref.service)[1:].encode() in journal

@@ -1,0 +1,124 @@
+"""Backs up and restores the records kept beside a store: runs that can be resumed or undone, and leaks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from hashlib import blake2b
+from typing import TYPE_CHECKING, Final
+
+from ...flow import Flow
+from ...model import Ref
+from ...model.ref import MIGRATIONS
+from ...records import reader as ledger
+from ...records.leaks import RECORD_KIND as LEAKS
+from ...records.leaks import REVOKED
+from ...records.vaults import KeyStore, find_record_directory, open_record_vault
+from ...stores.full_entry import FullEntry
+from ...stores.vault.wire import Mode
+from .merging import merge_record
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...stores.vault.store import VaultStore
+
+# Not `history`, which is part of the entries; nor offline copies of servers' values.
+RECORD_KINDS: Final = ("migrations", "rotations", "syncs", "leases", "integrations", LEAKS)
+
+# What `sync` remembers of its pairings is left out: without it, two values that differ are a conflict, and with it an
+# older one might replace a newer one.
+_SERVICES: Final = frozenset({ledger.SERVICE, MIGRATIONS, LEAKS, REVOKED})
+
+_FINGERPRINT_KEYS: Final = frozenset({ledger.KEY.name, "key"})  # of fingerprints
+
+
+class RecordStore:
+    """One kind of a store's records, such as its rotations.
+
+    Args:
+        operations: on the store, which keeps the key of these records.
+        name: one of `RECORD_KINDS`.
+    """
+
+    def __init__(self, operations: Operations, name: str) -> None:
+        self.name = name
+        self._operations = operations
+        self._key_store = KeyStore(operations)
+        self._vault: VaultStore | None = None
+
+    def snapshot(self) -> Flow[Iterator[FullEntry]]:
+        """All of them; none if nothing was ever written down.
+
+        Raises:
+            StoreError: they cannot be opened.
+        """
+        vault = yield from self._open_vault()
+        wholes = yield from vault.snapshot(self._operations.terms())
+        return (whole._replace(former=()) for whole in wholes if whole.ref.service in _SERVICES)
+
+    def add(self, given: Sequence[FullEntry], *, rehearses: bool) -> Flow[int]:
+        """Add the records that are missing or older there; returns how many runs are new here.
+
+        The record of a run itself comes last, so that a run is complete when it is found.
+        """
+        vault = yield from self._open_vault()
+        terms = self._operations.terms()
+        given = yield from self._reconcile_keys(vault, given)
+        found: dict[Ref, bool] = {}
+
+        def decide(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
+            made = None if here is not None and there.ref.name in _FINGERPRINT_KEYS else merge_record(here, there)
+            found[there.ref] = here is None and there.ref.name.startswith("journal/")
+            return made
+
+        if rehearses:
+            for here, there in zip(
+                (yield from vault.get_full_entries([each.ref for each in given], terms)), given, strict=True
+            ):
+                decide(here, there)
+            return sum(found.values())
+        held = yield from ledger.lock_records(
+            vault.home,
+            terms,
+            busy=f"another process did not finish writing the records of {self.name}",
+            hint="run the command again; everything restored so far is kept",
+        )
+        try:
+            yield from vault.admin.ensure(Mode.SEALED, terms)
+            yield from vault.merge_entries(given, decide, terms)
+        finally:
+            held.close()
+        return sum(found.values())
+
+    def close(self) -> None:
+        """Close the vault of these records."""
+        if self._vault is not None:
+            self._vault.close()
+
+    def _open_vault(self) -> Flow[VaultStore]:
+        if self._vault is None:
+            directory = yield from find_record_directory(self.name, self._key_store, self._operations.terms())
+            self._vault = open_record_vault(directory, self._key_store)
+        return self._vault
+
+    def _reconcile_keys(self, vault: VaultStore, given: Sequence[FullEntry]) -> Flow[Sequence[FullEntry]]:
+        """The records as those here can be read beside them: fingerprints belong to a key, and there may be another.
+
+        The keys of the runs in the backup become earlier ones then.  Marks of revoked values under another key mean
+        nothing, and are left out.
+        """
+        terms = self._operations.terms()
+        fitting = []
+        own = yield from vault.get(ledger.KEY, terms)
+        has_revoked = (yield from vault.get(Ref(REVOKED, "key"), terms)) is not None
+        for each in given:
+            assert each.present is not None
+            if each.ref.service == REVOKED and has_revoked:
+                continue
+            key = each.present.value
+            is_earlier = each.ref.service == ledger.SERVICE and each.ref.name.startswith(ledger.PREVIOUS_KEY.name)
+            if is_earlier or (each.ref == ledger.KEY and own is not None and own != key):
+                with key.bytes as view:  # one name for each key, every time
+                    name = f"{ledger.PREVIOUS_KEY.name}/{blake2b(view, digest_size=8).hexdigest()}"
+                each = each._replace(ref=Ref(ledger.SERVICE, name))  # noqa: PLW2901
+            fitting.append(each)
+        return fitting

@@ -1,0 +1,105 @@
+"""Benchmark the current store.
+
+Compares the store with environment variables, a `.env` file and any similar tools that are installed. The benchmark
+writes test secrets to a temporary service and deletes them afterwards, even after Ctrl-C. Cases are interleaved, so
+other load on the machine affects them all equally.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, cast
+
+from .... import __version__
+from ....cli.options import DryRunOptions, option, parse_output_path
+from ....cli.output import BOLD, colorize
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....cli.terminal.interrupts import guarantee_cleanup
+from ....errors import ArgumentValueError, StoreError
+from ....system.files.descriptor import PLAIN
+from ....system.files.private import check_writable
+
+if TYPE_CHECKING:
+    from ....flow.progress import Progress
+    from ...diagnostics.commands.documents import Benchmark
+    from ..cases import Bench, BenchOutcome
+
+_MAX_ROUNDS = 10_000
+
+
+def _parse_rounds(text: str) -> int:
+    if not text.isdecimal() or not 1 <= int(text) <= _MAX_ROUNDS:
+        raise ArgumentValueError(f"expected a number of rounds from 1 to {_MAX_ROUNDS}")
+    return int(text)
+
+
+class Options(DryRunOptions):
+    rounds: int = option(
+        "--rounds", "N", "number of times to measure each case (default: 20)", read=_parse_rounds, default=20
+    )
+    svg: str | None = option("--svg", "FILE", "also write an SVG chart to FILE", read=parse_output_path)
+
+
+def run(session: Session, options: Options) -> Result[Benchmark]:
+    # Outside the layers (see addons/bench/__init__.py), so imported only when the command runs.
+    from .. import chart, report
+    from ..analysis import analyze_results
+    from ..cases import Bench
+
+    bench = Bench(session.operations)
+    if options.dry_run:
+        return _report_dry_run(session, options, bench)
+    results, absent = _run_benchmark(session, bench, options.rounds)
+    sentences = analyze_results(session.store, {result.case.key: result for result in results})
+    if options.svg is not None:
+        title = f"The {session.store} store, measured by `fw bench`"
+        _write_chart(options.svg, chart.render_svg(title, report.format_machine_line(), results))
+    document = report.build_document(__version__, session.store, options.rounds, results, absent, analysis=sentences)
+    meaning = [colorize("What this means", BOLD), *(f"  {sentence}" for sentence in sentences)]
+    return Result(
+        lambda: cast("Benchmark", document),
+        table=Table(report.TABLE_HEADERS, report.build_rows(results)),
+        text="\n".join(["", *chart.render_text_bars(results), "", *meaning]),
+        note=[f"Skipped {each.name} ({each.reason})" for each in absent],
+    )
+
+
+def _report_dry_run(session: Session, options: Options, bench: Bench) -> Result[Benchmark]:
+    """The report of a dry run, which checks that the store takes the entries, and the folder the picture."""
+    from .. import report
+
+    session.run(bench.check_writable())
+    if options.svg is not None:
+        check_writable(str(Path(options.svg) if Path(options.svg).exists() else Path(options.svg).absolute().parent))
+    document = report.build_document(__version__, session.store, options.rounds, [], [], analysis=[])
+    return Result(
+        lambda: cast("Benchmark", document),
+        note=f"Would benchmark the {session.store} store in {options.rounds} rounds, using test secrets in "
+        f"{bench.service}. Nothing was measured.",
+    )
+
+
+def _run_benchmark(session: Session, bench: Bench, rounds: int) -> BenchOutcome:
+    def show(progress: Progress) -> None:
+        session.output.progress(f"round {progress.done + 1} of {progress.total}")
+
+    def clear() -> None:
+        session.output.progress(None)
+        try:
+            session.run(bench.clear())
+        except StoreError:
+            session.output.warning(f"could not clean up; test secrets may remain in the service {bench.service}")
+            raise
+
+    with guarantee_cleanup(clear):
+        session.run(bench.prepare())
+        session.output.note(f"Measuring {len(bench.cases)} cases on the {session.store} store in {rounds} rounds")
+        return session.run(bench.measure(rounds, show))
+
+
+def _write_chart(path: str, picture: str) -> None:
+    try:
+        Path(path).write_text(picture, encoding="utf-8")
+    except OSError as error:
+        raise PLAIN.translate(error, path, "write to") from None

@@ -1,0 +1,109 @@
+"""Restore the variables that a coding agent removed before it started `fw mcp` or `fw run` as an MCP server.
+
+Codex passes on a short list of names.  Gemini CLI drops names such as ``*TOKEN*`` and ``*CERT*``, and URLs with a
+password, which includes the broker's.  There are two sources:
+
+- `BROKER_ENV`, in which `fw run --broker` repeats the proxy settings and the placeholders.  It holds no secret's value.
+- On Linux, the agent's own environment.  Only `fw`'s settings and the stores' variables are taken from there.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import zlib
+from collections.abc import Collection, Mapping
+from typing import Final
+
+from ...errors import CorruptError
+from ...model.settings import BROKER_ENV, WITHHELD
+
+_MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
+
+
+def pack_variables(public: Mapping[bytes, bytes], others: Collection[bytes]) -> bytes:
+    """The value of `BROKER_ENV`.  It is hexadecimal, so that no agent mistakes it for a token.
+
+    Args:
+        public: variables that hold no secret.
+        others: the names of the other variables that the command was given.
+    """
+    values = {os.fsdecode(name): os.fsdecode(value) for name, value in public.items() if len(value) <= _MAX_VALUE_BYTES}
+    names = sorted({*map(os.fsdecode, (*public, *others))} - values.keys())
+    return zlib.compress(json.dumps({"values": values, "names": names}).encode()).hex().encode()
+
+
+def restore_variables(agent: Mapping[str, str]) -> list[str]:
+    """Add the missing variables to this process's environment.  One that the server's entry sets is kept.
+
+    Args:
+        agent: the agent's environment; empty if it cannot be read.
+
+    Returns:
+        The variables that `fw run --broker` gave to the agent and that could not be restored.
+
+    Raises:
+        CorruptError: `BROKER_ENV` was not set by `fw run --broker`.
+    """
+    from ...system.bus.address import find_user_runtime
+    from ..integrations.agent_variables import FORWARDED_VARIABLES, is_store_variable
+
+    if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
+        agent = {}  # agents keep HOME, so the caller has chosen a separate environment
+    values, names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
+    found = {name: agent[name] for name in (*FORWARDED_VARIABLES, *names) if name in agent} | values
+    private = [name for name in agent if is_store_variable(name) and name not in found and name not in os.environ]
+    for name, value in found.items():
+        if not os.environ.get(name):  # Gemini expands a reference to a removed variable to an empty string
+            os.environ[name] = value
+    if private and not values:  # behind the broker, only the broker needs the store
+        os.environ.update({name: agent[name] for name in private})
+        os.environ[WITHHELD] = ",".join(private)
+    if (runtime := find_user_runtime()) is not None:  # the server's own command may need the bus too
+        os.environ["XDG_RUNTIME_DIR"] = runtime
+    return [name for name in names if name not in os.environ]
+
+
+def read_agent_environment(parent: int) -> dict[str, str]:
+    """The environment of the process that started this one, skipping wrappers such as `uv run` and `sh -c`.
+
+    A wrapper shares our standard input.  The result is empty if the system does not show the process's environment.
+    """
+    if sys.platform != "linux":
+        return {}
+    try:
+        own = os.fstat(0)
+        while _shares_input(parent, own):
+            with open(f"/proc/{parent}/stat", "rb") as file:
+                parent = int(file.read().rpartition(b")")[2].split()[1])
+    except OSError:
+        return {}
+    return read_environment(parent)
+
+
+def read_environment(pid: int) -> dict[str, str]:
+    """The environment with which a process was started; empty if it cannot be read."""
+    try:
+        with open(f"/proc/{pid}/environ", "rb") as file:
+            pairs = [os.fsdecode(each).partition("=") for each in file.read().split(b"\0")]
+    except OSError:
+        return {}
+    return {name: value for name, _, value in pairs if name}
+
+
+def _shares_input(pid: int, own: os.stat_result) -> bool:
+    try:
+        return os.path.samestat(os.stat(f"/proc/{pid}/fd/0"), own)
+    except OSError:
+        return False
+
+
+def _unpack_variables(text: str | None) -> tuple[dict[str, str], list[str]]:
+    if not text:
+        return {}, []
+    try:
+        document = json.loads(zlib.decompress(bytes.fromhex(text)))
+        return dict(document["values"]), list(document["names"])
+    except (ValueError, KeyError, TypeError, zlib.error):
+        raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw run --broker` sets it") from None

@@ -1,0 +1,117 @@
+"""List the broker's rules, how often each was used, and the requests and hosts it blocked.
+
+Add a rule with `fw rule add`, or allow a host with `fw rule add --host`. To remove one, edit `requests` or `hosts` in
+factorywager.toml.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from ....cli.options import ProjectOptions
+from ....cli.project import current
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....cli.times import format_iso_seconds, format_local
+from ....project.manifest.requests import AllowedRequest, parse_host
+from ....project.trust import Trust
+from ..hosts import format_host_command, is_allowed
+from ..suggestions import explain_rejection
+from ..usage_log import RuleUsageLog, RuleUse, find_matching_rule
+
+if TYPE_CHECKING:
+    from .documents import HostShown, RuleShown, RulesListed
+
+_DAY = 86400
+
+
+class Options(ProjectOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[RulesListed]:
+    project = current.project(session)
+    rules = {name: each.requests for name, each in project.manifest.declarations.items() if each.reaches("broker")}
+    uses = RuleUsageLog(project.root).read_all()
+    found = _count_rule_uses(rules, [use for use in uses if use.outcome in ("used", "refused")])
+    hosts = _list_hosts(
+        project.manifest.agents.get("hosts", ()), [rule for each in rules.values() for rule in each], uses
+    )
+    rows = [(each["name"], each["request"], _format_usage(each), _format_time(each["last"])) for each in found]
+    for host in hosts:
+        usage = "allowed host" if host["listed"] else f"host blocked {_format_times(host['blocked'])}"
+        rows.append(("-", host["host"], usage, _format_time(host["last"])))
+    notes = [] if rows else ["this project has no rules; run `fw rule add NAME` to add one"]
+    if commands := [each["command"] for each in hosts if each["command"]]:
+        notes.append(f"to allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
+    untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]
+    notes += [line for server in untrusted for line in explain_rejection(server)]
+    if not untrusted and (unused := _list_unused(found)):
+        notes.append(
+            f"no request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
+            "that the client uses HTTPS_PROXY"
+        )
+    allowed = Trust().is_allowed(project)
+    if any(rules.values()) and not allowed:
+        notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
+    table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, spare=("LATEST",)) if rows else None
+    return Result(
+        lambda: {"allowed": allowed, "rules": found, "hosts": hosts, "untrusted": untrusted}, table=table, note=notes
+    )
+
+
+def _count_rule_uses(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[RuleUse]) -> list[RuleShown]:
+    """Each rule with its uses, and the requests that no rule allows."""
+    found = {(name, str(rule)): _new_row(name, str(rule), is_rule=True) for name in rules for rule in rules[name]}
+    for use in uses:
+        rule = find_matching_rule(use.outcome, use.request, rules.get(use.name, ()))
+        if rule is not None and use.outcome == "refused":
+            continue  # there was no such rule yet
+        request = use.request if rule is None else str(rule)
+        row = found.setdefault((use.name, request), _new_row(use.name, request, is_rule=False))
+        row["used" if use.outcome == "used" else "refused"] += use.times
+        row["last"] = max(row["last"] or "", format_iso_seconds(use.last))
+    return sorted(found.values(), key=lambda each: each["name"])
+
+
+def _list_hosts(listed: Sequence[str], rules: Sequence[AllowedRequest], uses: Iterable[RuleUse]) -> list[HostShown]:
+    """The entries of `hosts`, then the hosts that were blocked and still are, the most recent last."""
+    found: list[HostShown] = [
+        {"host": each, "listed": True, "blocked": 0, "last": None, "command": None} for each in listed
+    ]
+    for use in sorted((each for each in uses if each.outcome == "blocked"), key=lambda each: each.last):
+        if command := format_host_command(use.request):
+            server = parse_host(use.request)
+            if is_allowed(listed, rules, server.host, server.port):
+                continue
+        last = format_iso_seconds(use.last)
+        found.append(
+            {"host": use.request, "listed": False, "blocked": use.times, "last": last, "command": command or None}
+        )
+    return found
+
+
+def _list_unused(rows: Sequence[RuleShown]) -> list[str]:
+    """The variables with a rule whose placeholder the broker has never seen."""
+    return sorted({row["name"] for row in rows} - {row["name"] for row in rows if row["used"] or row["refused"]})
+
+
+def _format_time(moment: str | None) -> str:
+    return format_local(datetime.fromisoformat(moment)) if moment else "-"
+
+
+def _new_row(name: str, request: str, *, is_rule: bool) -> RuleShown:
+    return {"name": name, "request": request, "rule": is_rule, "used": 0, "refused": 0, "last": None}
+
+
+def _format_usage(row: RuleShown) -> str:
+    counts = {"used": row["used"], "blocked": row["refused"]}
+    said = [f"{what} {_format_times(count)}" for what, count in counts.items() if count]
+    return (", ".join(said) or "not used yet") + ("" if row["rule"] else " (no rule)")
+
+
+def _format_times(count: int) -> str:
+    return {1: "once", 2: "twice"}.get(count, f"{count:,} times")

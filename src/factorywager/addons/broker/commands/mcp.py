@@ -1,0 +1,60 @@
+"""Start an MCP server that lets a coding agent use secrets without seeing them.
+
+The agent starts this command and talks to it over standard input and output, using the Model Context Protocol. To set
+that up, run `fw integrate claude` (or `codex`, `cursor`, `gemini`, `opencode`).
+
+The agent can list secret names, run commands, send HTTPS requests, and ask you to store a missing secret. Commands and
+requests get placeholders, as with `fw run --broker`, and secrets in their output are masked.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from importlib.util import find_spec
+
+from ....cli.options import ReadingOptions, optional
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import ArgumentValueError, UnavailableError
+from ....project.location import resolve_start_directory
+
+
+class Options(ReadingOptions):
+    directory: str | None = optional("DIRECTORY", "project directory, if the agent starts its servers somewhere else")
+
+
+def run(session: Session, options: Options) -> Result[None]:
+    from ..agent_variables import read_agent_environment, restore_variables
+    from .mcp_server import build_server
+
+    if options.json:
+        raise ArgumentValueError(
+            "--json cannot be used with `fw mcp`, which needs standard output for MCP messages", hint="remove --json"
+        )
+    if find_spec("h11") is None:
+        from ....model.installation import format_extra_hint
+
+        raise UnavailableError("the MCP server requires the `agents` extra", hint=format_extra_hint("agents"))
+    if options.directory is not None:
+        os.chdir(resolve_start_directory(options.directory))
+    if session.at_terminal:
+        keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
+        session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
+    agent = {} if session.at_terminal else read_agent_environment(session.parent_pid)
+    restore_variables(agent)
+    server = build_server(
+        session.output, options, _write_message, debug=session.settings.debug, is_restored=bool(agent)
+    )
+    previous = signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that running commands are stopped
+    try:
+        server.serve(sys.stdin.buffer)
+    finally:
+        signal.signal(signal.SIGTERM, previous)
+    return Result()
+
+
+def _write_message(line: bytes) -> None:
+    sys.stdout.buffer.write(line)
+    sys.stdout.buffer.flush()

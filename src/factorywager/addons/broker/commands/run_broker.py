@@ -1,0 +1,353 @@
+"""`fw run --broker`: the command gets placeholders, and the broker replaces them in its requests."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import TYPE_CHECKING, Final
+
+from ....cli.output import is_new_notice
+from ....errors import ArgumentValueError
+from ....model import Secret
+from ....model.settings import BROKER_ENV, has_broker_address
+from ....model.suggestions import suggest_name
+from ....project.location import get_current_directory
+from ....project.outcome import ValueOutcome, ValueStatus
+from ....running.commands.run_notes import is_started_at_terminal, warn_once
+from ....running.declared import DeclaredValues, match_declared, resolve_declared
+from ....running.environment import encode_name, looks_secret
+from ....running.inherited_secrets import replace_copies
+from ....running.served_files import find_unguarded_files
+from ....running.shared_servers import avoid_multiplexers
+from ..process import BrokerProcess
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ....cli.session import Session
+    from ....flow import Flow
+    from ....project.dotenv.delivery import DeliveryRequest
+    from ....project.manifest.compiled import Declaration
+    from ....project.project import Project
+    from ....project.resolver import Resolver
+    from ....running.child_environment import ChildEnvironment
+    from ....running.commands.run import Options
+    from ....system.launch import Program
+
+_NOT_STORED: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
+
+
+class BrokeredRun:
+    """The broker and optional sandbox of one run.
+
+    The broker starts on construction, so that it is ready when the values are.
+
+    Raises:
+        ArgumentValueError: the command's caller is behind a broker already.
+        PlatformError: the broker cannot be started here, or the command not be contained.
+    """
+
+    def __init__(self, session: Session, options: Options) -> None:
+        if has_broker_address():
+            raise ArgumentValueError(
+                "already running under `fw run --broker`",
+                hint="remove --broker; the command will inherit the placeholders",
+            )
+        self._session = session
+        self._options = options
+        self._project: Project | None = None
+        self._placeholders: dict[str, str] = {}
+        self._values: dict[str, bytes | None] = {}
+        self._without_rule: list[str] = []
+        self._has_reported = False
+        self._sandbox = None
+        if options.contain:
+            from ...sandbox import Sandbox
+
+            self._sandbox = Sandbox()
+            self._sandbox.network.wait_for_trial()
+        if sys.platform == "win32":
+            from ..thread import BrokerThread
+
+            self._broker = BrokerThread(debug=session.settings.debug)
+        else:
+            listener = None if self._sandbox is None else self._sandbox.network.link
+            self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
+
+    @property
+    def given(self) -> frozenset[str]:
+        """The variables whose values the command may hold."""
+        if self._project is None:
+            return frozenset(self._options.give)
+        manifest = self._project.manifest
+        return frozenset([*match_declared(self._options.give, manifest), *manifest.agents.get("give", ())])
+
+    def select_variables(self, project: Project, names: Sequence[str]) -> list[str]:
+        """Those of these declared variables whose values are read: for requests, or for the command itself.
+
+        Raises:
+            AccessDeniedError: the project has rules, and its user has not allowed it as it is now.
+            ArgumentValueError: a value that only requests may have is to be given to the command; or a contained one
+                would see too much.
+        """
+        self._project = project
+        declarations = project.manifest.declarations
+        with_rules = [name for name in names if declarations[name].secret and declarations[name].requests]
+        if with_rules or project.manifest.agents:
+            from ....project.trust import Trust
+
+            Trust().require(project, "its broker rules are not in effect")
+        elif sys.platform == "linux":
+            from ...sandbox.manifests import check_manifests
+
+            check_manifests(project)
+        if self._sandbox is not None:
+            words = self._options.command
+            if words[0].startswith("@"):
+                words = (*project.manifest.commands[words[0][1:]]["run"], *words[1:])
+            for text in self._sandbox.plan_mounts(project, words):
+                warn_once(self._session.output, text)
+        kept = [name for name in names if not declarations[name].reaches("run")]
+        if wrong := [name for name in kept if name in self.given]:
+            raise ArgumentValueError(
+                f'cannot pass the real value of {wrong[0]}: it is declared with `deliver = "broker"`',
+                hint=f"remove {wrong[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
+            )
+        given = [name for name in names if name in self.given or not (declarations[name].secret or name in kept)]
+        self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in given}
+        admitted = {*given, *self._placeholders}
+        self._without_rule = [name for name in names if name not in admitted]
+        return [name for name in names if name in admitted]
+
+    def resolve_declared(
+        self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: DeliveryRequest | None
+    ) -> Flow[DeclaredValues]:
+        """The declared values as the command gets them.
+
+        Raises:
+            NotFoundError, CorruptError, StoreError: see `resolve_declared.resolve_declared`; a value for requests may
+            be missing.
+        """
+        found = yield from resolve_declared(
+            resolver, names, ask=ask, imported=imported, shown=self._substitute_placeholder
+        )
+        hidden = {*map(encode_name, self._placeholders)}
+        return found._replace(secret={name: value for name, value in found.secret.items() if name not in hidden})
+
+    def _substitute_placeholder(self, outcome: ValueOutcome) -> ValueOutcome:
+        """An outcome with the placeholder in the value's place."""
+        name, value = outcome.name, None
+        if name not in self._placeholders or (outcome.value is None and outcome.status not in _NOT_STORED):
+            return outcome
+        if outcome.value is not None:
+            with outcome.value.lease() as view:
+                value = bytes(view)
+            outcome.value.wipe()
+        self._values[name] = value
+        stand_in = self._placeholders[name] or _make_placeholder(outcome.declaration, value)
+        self._placeholders[name] = stand_in
+        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(stand_in), problem=None)
+
+    def route_environment(
+        self, program: str, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
+    ) -> ChildEnvironment:
+        """The environment of a command behind the broker, which has the values from now on.
+
+        Raises:
+            PlatformError: the broker cannot work.
+            ArgumentValueError: a name of ``--give`` is not one of the variables.
+        """
+        from ....system.database_tls.client_defaults import select_tls_variables
+        from ..database import parse_database_url
+        from ..database_url import rewrite_database_url
+        from ..environment import build_proxy_environment
+        from ..runtimes import configure_runtimes
+
+        prepared = self._replace_copies(prepared, parent)
+        environment = dict(prepared.environment)
+        given = {*map(encode_name, self.given)}
+        assert self._project is not None
+        declarations = self._project.manifest.declarations
+        known = {*environment, *map(encode_name, declarations)}  # the value of a declaration may be in a file
+        if unknown := [name for name in self._options.give if encode_name(name) not in known]:
+            near = suggest_name(unknown[0], declarations)
+            hint = f"did you mean {near}?" if near else "run `fw check` to see the project's variables"
+            raise ArgumentValueError(f"unknown variable in --give: {unknown[0]}", hint=hint)
+        left = [*map(encode_name, self._without_rule), *prepared.left]
+        for name, value in prepared.written.items():
+            if name not in given and looks_secret(name, value):
+                left.append(name)
+                environment.pop(name, None)
+        suspects = [
+            name
+            for name, value in environment.items()
+            if value == parent.get(name) and name not in given and looks_secret(name, value)
+        ]
+        tls_variables = select_tls_variables({**parent, **prepared.environment})
+        document = {**self._build_broker_config(program), "tls_variables": tls_variables}
+        if self._sandbox is not None:
+            self._sandbox.open_ports(self._project, document)
+        answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
+        self._ca_file = answer.file
+        self._broker.detach()
+        rules = [rule for name in self._placeholders for rule in declarations[name].requests]
+        environment = build_proxy_environment(environment, answer.proxy, answer.file, answer.replaced, rules)
+        for_https = [name for name in self._placeholders if parse_database_url(self._values.get(name)) is None]
+        environment |= configure_runtimes(
+            environment, [rule for name in for_https for rule in declarations[name].requests]
+        )
+        warnings = list(answer.warnings)
+        if self._sandbox is None and sys.platform != "win32":
+            environment = avoid_multiplexers(environment, os.path.dirname(answer.file))
+            warnings += [
+                f"{program} can read real secrets from {path}; stop the `fw env-file` that serves it"
+                for path in find_unguarded_files([get_current_directory(), self._project.root])
+            ]
+        for variable, stand_in in self._placeholders.items():
+            if url := rewrite_database_url(
+                self._values.get(variable), stand_in, answer.proxy, tls_variables, answer.file
+            ):
+                # its reference has the placeholder too, and may be the only variable that does
+                environment |= {name: url.encode() for name, value in environment.items() if value == stand_in.encode()}
+        if not self._has_reported:
+            self._has_reported = True
+            inherited = [name for name in suspects if environment[name] == parent[name]]
+            self._report(program, _decode_names(left), _decode_names(inherited), warnings)
+        held = {*environment.values()}
+        secret = {name: value for name, value in prepared.secret.items() if name in environment or value in held}
+        self._add_recovery(environment, prepared, parent)
+        return prepared._replace(environment=environment, secret=secret)
+
+    def _replace_copies(self, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]) -> ChildEnvironment:
+        """Put placeholders into the caller's other variables that contain a real value."""
+        assert self._project is not None
+        kept = {*map(encode_name, [*self.given, *self._project.manifest.declarations]), *prepared.secret}
+        passed_on = {
+            name: parent[name] for name in parent.keys() - kept if prepared.environment.get(name) == parent[name]
+        }
+        marks = {
+            real: stand_in.encode() for name, stand_in in self._placeholders.items() if (real := self._values.get(name))
+        }
+        return prepared._replace(environment=prepared.environment | replace_copies(passed_on, marks))
+
+    def _add_recovery(
+        self, environment: dict[bytes, bytes], prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
+    ) -> None:
+        """Let `fw` find this broker again below an agent that filters the environment."""
+        from ..agent_variables import pack_variables
+
+        assert self._project is not None
+        declared = self._project.manifest.declarations
+        marks = [stand_in.encode() for stand_in in self._placeholders.values()]
+        settings = {encode_name(name) for name, each in declared.items() if not each.secret} - prepared.secret.keys()
+        public = {
+            name: value
+            for name, value in environment.items()
+            if value != prepared.environment.get(name) or value in marks or name in settings
+        }
+        others = [name for name, value in environment.items() if value != parent.get(name)]
+        given = [name for name in map(encode_name, self.given) if name in environment]
+        environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *given])
+
+    def wrap_in_sandbox(self, program: Program, files: Sequence[bytes]) -> Program:
+        """Return the program wrapped in the sandbox, if there is one; its only way out is the broker.
+
+        Args:
+            files: the paths of its values.
+
+        Raises:
+            NotStartedError: it would not see itself there.
+        """
+        if self._sandbox is None:
+            return program
+        from ....project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
+        from ..runtimes import DIRECTORY
+
+        paths = [self._ca_file, DIRECTORY, *map(os.fsdecode, files)]
+        if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
+            paths.append(PRELOAD)
+        if os.fsencode(os.path.basename(FOREMAN_PRELOAD)) in program.environment.get(b"RUBYOPT", b""):
+            paths.append(FOREMAN_PRELOAD)
+        return self._sandbox.wrap_program(program, paths)
+
+    def finish(self, status: int = 0) -> None:
+        """Report what the user must know about the sandbox, after the command has ended with this wait status."""
+        if self._sandbox is not None:
+            for text in self._sandbox.finish():
+                self._session.output.warning(text)
+
+    def close(self) -> None:
+        self._broker.close()
+        if self._sandbox is not None:
+            self.finish()  # if the command did not start
+            self._sandbox.network.close()
+
+    def _build_broker_config(self, program: str) -> dict[str, object]:
+        session, project = self._session, self._project
+        assert project is not None
+        options = self._options
+        return {
+            "credentials": {
+                name: (stand_in, None if (value := self._values.get(name)) is None else value.decode("latin-1"))
+                for name, stand_in in self._placeholders.items()
+            },
+            "contained": options.contain,
+            "callers_first": not options.no_inherit,
+            "root": project.root,
+            "manifest": project.manifest.document,
+            "digest": project.digest,
+            "directory": get_current_directory(),
+            "profiles": list(session.settings.profiles) or [project.manifest.profiles[-1]],
+            "flags": {"store": options.store, "service": options.service, "reason": options.reason},
+            "timeout": options.timeout,
+            "store": session.store,
+            "program": sys.argv[0],
+            "purpose": program,
+        }
+
+    def _report(self, program: str, left: Sequence[str], inherited: Sequence[str], warnings: Sequence[str]) -> None:
+        """Say what the command gets and what not: each time to a person, and once to a program."""
+        output = self._session.output
+        notes = []
+        if self._placeholders:
+            what = "a placeholder" if len(self._placeholders) == 1 else "placeholders"
+            notes.append(f"{program} gets {what} for {_join_names([*self._placeholders])}")
+        if left:
+            verb, it, value = ("has", "it", "value") if len(left) == 1 else ("have", "them", "values")
+            options = " ".join(f"--give {name}" for name in left)
+            added = f"run `fw rule add {self._without_rule[0]}` to add one, or " if self._without_rule else ""
+            notes.append(
+                f"{program} does not get {_join_names(left)}, which {verb} no rule; {added}use `{options}` to pass the "
+                f"real {value}"
+            )
+        for text in notes:
+            if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+                output.note(text)
+        if inherited:
+            hidden, it = " ".join(f"--except {name}" for name in inherited), "it" if len(inherited) == 1 else "them"
+            text = f"{program} inherits {_join_names(inherited)} from this shell; add `{hidden}` to hide {it}"
+            warnings = [text, *warnings]
+        for text in warnings:
+            warn_once(output, text)
+        if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark=True):
+            remedy = "; add `--contain` to prevent that" if sys.platform == "linux" else ""
+            output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")
+
+
+def _make_placeholder(declaration: Declaration, value: bytes | None) -> str:
+    from ..placeholder import make_placeholder
+
+    declared_type = declaration.type
+    issuer = declared_type.get("token") if isinstance(declared_type, dict) else None
+    if isinstance(issuer, dict):
+        issuer = issuer.get("issuer")
+    text = None if value is None else value.decode(errors="replace")
+    return make_placeholder(declaration.variable, example=declaration.example, value=text, issuer=issuer)
+
+
+def _decode_names(names: Sequence[bytes]) -> list[str]:
+    return [name.decode(errors="backslashreplace") for name in names]
+
+
+def _join_names(names: Sequence[str]) -> str:
+    return " and ".join(filter(None, [", ".join(names[:-1]), names[-1]]))

@@ -1,0 +1,208 @@
+"""Builds the environment of a program behind the broker: its proxy settings and trusted CAs.
+
+One bundle holds the caller's CAs and the session's CA. Each family of programs has its own variable for such a bundle;
+if the caller has set one, its CAs stay trusted.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from ...errors import AccessDeniedError
+from ...model.named_tuple import NamedTuple
+from ...model.settings import BROKER
+from ...system.files.reading import read_regular_file
+
+if TYPE_CHECKING:
+    from ...project.manifest.requests import AllowedRequest
+
+# OpenSSL's with Python, Go and Rust; curl's; that of requests and boto3; Node's; git's; pip's; npm's; Cargo's; Deno's;
+# the AWS command's; gRPC's in all languages but Go and Java.
+_CA_VARIABLES: Final = (
+    "SSL_CERT_FILE",
+    "CURL_CA_BUNDLE",
+    "REQUESTS_CA_BUNDLE",
+    "NODE_EXTRA_CA_CERTS",
+    "GIT_SSL_CAINFO",
+    "PIP_CERT",
+    "NPM_CONFIG_CAFILE",
+    "CARGO_HTTP_CAINFO",
+    "DENO_CERT",
+    "AWS_CA_BUNDLE",
+    "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH",
+)
+_GRPC_PROXY_VARIABLES: Final = (
+    b"grpc_proxy",
+    b"no_grpc_proxy",
+)  # they count before the others (grpc's environment_variables.md)
+LOOPBACK_NO_PROXY: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
+_MAX_BUNDLE_BYTES: Final = 1 << 24  # bytes of a file with authorities
+_CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
+
+# Commands that give a value to their caller, or decide what it may do.
+_REVEALING_COMMANDS: Final = frozenset(
+    {"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui", "ssh", "forward"}
+)
+_REVEALING_OPTIONS: Final = {
+    **dict.fromkeys(("list", "set", "generate-jwt"), ("show",)),
+    **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files
+    "vault backup": ("sheet", "split"),
+}
+_POLICY_COMMANDS: Final = frozenset({"allow", "rule add"})
+
+
+class CaBundle(NamedTuple):
+    """The CA certificates that the caller trusts.
+
+    Attributes:
+        pem: the certificates.
+        warnings: problems with the caller's variables, one line each.
+        paths: the files that the certificates came from.
+    """
+
+    pem: bytes
+    warnings: list[str]
+    paths: list[str]
+
+
+def collect_ca_bundle(environment: Mapping[str, str]) -> CaBundle:
+    """The authorities that programs with this environment trust: those that it names, and else the system's.
+
+    On Windows, programs trust the system's in either case.
+    """
+    from ...system.system_cas import list_system_bundles
+    from .tool_ca_files import list_configured_ca_files
+
+    found: dict[bytes, None] = {}
+    warnings = []
+    named: dict[str, list[str]] = {}
+    for variable in _CA_VARIABLES:
+        if path := environment.get(variable):
+            named.setdefault(path, []).append(variable)
+    paths = []
+    for path, variables in named.items():
+        certificates = _read_certificates(path)
+        if certificates:
+            paths.append(path)
+            found.update(dict.fromkeys(certificates))
+        else:
+            warnings.append(f"cannot read any certificate from {path} (set in {' and '.join(variables)})")
+    if os.name == "nt":
+        from .windows_roots import read_roots
+
+        found.update(dict.fromkeys(read_roots()))
+    elif environment.get("SSL_CERT_FILE") not in paths:
+        for path in list_system_bundles():
+            if path and (certificates := _read_certificates(path)):
+                paths.append(path)
+                found.update(dict.fromkeys(certificates))
+                break
+        else:
+            warnings.append("cannot find the system's CA certificates; set SSL_CERT_FILE to your CA bundle")
+    found |= {each: None for path in list_configured_ca_files(environment) for each in _read_certificates(path)}
+    for directory in environment.get("SSL_CERT_DIR", "").split(os.pathsep):
+        if directory and directory not in map(os.path.dirname, paths):  # a system's has each of its bundle again
+            found.update(dict.fromkeys(_read_certificates(directory)))
+    return CaBundle(b"".join(certificate + b"\n" for certificate in found), warnings, paths)
+
+
+def _read_certificates(path: str) -> list[bytes]:
+    """The certificates in a file, or in the files of a directory."""
+    try:
+        paths = sorted(os.path.join(path, name) for name in os.listdir(path)) if os.path.isdir(path) else [path]
+    except OSError:
+        return []
+    found = []
+    for each in paths:
+        try:
+            found += _CERTIFICATE.findall(read_regular_file(each, _MAX_BUNDLE_BYTES))
+        except OSError:
+            continue
+    return found
+
+
+def build_proxy_environment(
+    environment: Mapping[bytes, bytes],
+    proxy: str,
+    file: str,
+    paths: Sequence[str],
+    rules: Sequence[AllowedRequest] = (),
+) -> dict[bytes, bytes]:
+    """An environment that leads a program to the broker.
+
+    Requests without TLS, such as those to a server under development, do not pass the broker.
+
+    Args:
+        proxy: its URL, with the session's password.
+        file: has the authorities, in place of the files at these paths, which further variables may name.
+        rules: name servers that the program must not reach without the broker.
+    """
+    replaced = {*map(os.fsencode, paths)}
+    variables = {
+        "HTTPS_PROXY": proxy,
+        "https_proxy": proxy,
+        "NODE_USE_ENV_PROXY": "1",  # from Node 24 on
+        **dict.fromkeys(_CA_VARIABLES, file),
+        BROKER: proxy,
+    }
+    others = {name: os.fsencode(file) for name, value in environment.items() if value in replaced}
+    ours = {_fold_case(name.encode()): os.fsencode(value) for name, value in variables.items()}
+    dropped = {*ours, *map(_fold_case, _GRPC_PROXY_VARIABLES)}
+    for name, value in environment.items():
+        if _fold_case(name) in (b"NO_PROXY", b"no_proxy"):
+            others[name] = os.fsencode(_filter_no_proxy(os.fsdecode(value), rules))
+    return {name: value for name, value in {**environment, **others}.items() if _fold_case(name) not in dropped} | ours
+
+
+def _fold_case(name: bytes) -> bytes:
+    """On Windows, ``Https_Proxy`` and ``HTTPS_PROXY`` are one variable."""
+    return name.upper() if os.name == "nt" else name
+
+
+def _filter_no_proxy(exceptions: str, rules: Sequence[AllowedRequest]) -> str:
+    """What ``NO_PROXY`` says, without the servers that rules name.  The broker itself follows all of it."""
+    kept = []
+    for each in exceptions.replace(",", " ").split():
+        if not any(_exempts_rule(each, rule) for rule in rules):
+            kept.append(each)
+        elif each == "*":
+            kept.append(LOOPBACK_NO_PROXY)
+    return ",".join(kept)
+
+
+def _exempts_rule(exception: str, rule: AllowedRequest) -> bool:
+    from ...system.http_network import is_localhost, matches_no_proxy  # most environments need none of it
+
+    if is_localhost(rule.host):  # requests without TLS need the exception
+        return False
+    return matches_no_proxy(rule.host.replace("*", "any"), rule.port, exception) or rule.matches_server(
+        exception.lower(), rule.port
+    )
+
+
+def check_command_allowed(command: str, options: object) -> None:
+    """Refuse commands that a program behind the broker must not use.  This prevents accidents, and nothing more.
+
+    Raises:
+        AccessDeniedError: it is one of them.
+    """
+    giving = [f"--{name}" for name in _REVEALING_OPTIONS.get(command, ()) if getattr(options, name)]
+    if command in _REVEALING_COMMANDS or giving:
+        _reject(
+            " ".join([command, *giving]),
+            "is disabled under `fw run --broker` because it would reveal secrets",
+            "use the placeholder in the environment variable; the broker replaces it in allowed requests",
+        )
+    if command in _POLICY_COMMANDS:
+        _reject(
+            command,
+            "is disabled under `fw run --broker`",
+            "run it in another terminal; if you are an agent, ask the user to do so",
+        )
+
+
+def _reject(command: str, why: str, hint: str) -> NoReturn:
+    raise AccessDeniedError(f"`fw {command}` {why}", hint=hint)

@@ -1,0 +1,51 @@
+"""`wait_for_command`: the broker runs until its command and all of that command's descendants have ended.
+
+They inherit one end of a pipe, which closes when the last of them ends. Node, Python and many daemons close inherited
+descriptors, though, so the broker then looks for the processes themselves.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+from typing import Final
+
+from ...system.descendants import find_descendant
+
+_POLL_INTERVAL: Final = 1.0  # seconds, on systems without pidfd_open(2)
+
+
+async def wait_for_command(pipe: int, mark: int, password: str) -> None:
+    """Wait until nobody holds the pipe's other end, and no process has the mark or the proxy's password."""
+    await _wait_readable(pipe)
+    while (pid := await asyncio.to_thread(find_descendant, mark, password)) is not None:
+        await _wait_for_exit(pid)
+
+
+async def _wait_for_exit(pid: int) -> None:
+    """Wait until a process has ended; without pidfd_open(2), only for a while."""
+    descriptor = None
+    if sys.platform == "linux" and hasattr(os, "pidfd_open"):
+        try:
+            descriptor = os.pidfd_open(pid)
+        except ProcessLookupError:
+            return
+        except OSError:  # the kernel is older than 5.3
+            pass
+    if descriptor is None:
+        await asyncio.sleep(_POLL_INTERVAL)
+        return
+    try:
+        await _wait_readable(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+async def _wait_readable(descriptor: int) -> None:
+    loop, readable = asyncio.get_running_loop(), asyncio.Event()
+    loop.add_reader(descriptor, readable.set)
+    try:
+        await readable.wait()
+    finally:
+        loop.remove_reader(descriptor)

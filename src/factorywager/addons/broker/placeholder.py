@@ -1,0 +1,100 @@
+"""Generates the placeholder that a program gets instead of a value. It is new for each run.
+
+It has the format of the real value, because some clients validate that before they send anything. It also has its
+length, if known, so that a response that repeats the value keeps its Content-Length. It contains nothing else from the
+value except the issuer's prefix, or the public parts of a URL (see `shapes`).
+"""
+
+from __future__ import annotations
+
+import re
+from secrets import choice, token_hex
+from string import ascii_letters, digits, punctuation
+from typing import Final
+
+from ...detection.tokens import GENERAL, TOKENS, identify_token
+from ...project.kinds.encoded import parse_issuer
+from .shapes import imitate_key, imitate_structure
+
+_RANDOM_LENGTH: Final = 24  # characters, of which nobody guesses one
+_EXAMPLE: Final = re.compile(rf"[A-Za-z0-9._-]{{5,200}}[A-Za-z0-9]{{{_RANDOM_LENGTH}}}")
+_MAX_TRIES: Final = 100  # to draw the same of an issuer's marks, of which there are few
+
+# The notation of `detection.tokens`: groups without a name, sets, and fixed numbers of repetitions.
+_QUANTIFIER: Final = r"(?:\{(?P<least>[0-9]+)(?:,(?P<most>[0-9]+))?\}|(?P<maybe>\?))?"
+_GROUP: Final = re.compile(rf"\(\?:(?P<inner>[^()]*)\){_QUANTIFIER}")
+_ALTERNATION: Final = re.compile(r"(?<!\\)\|")
+_PIECE: Final = re.compile(rf"(?P<set>\[(?:\\.|[^\]\\])+\])?(?(set)|\\?(?P<letter>.)){_QUANTIFIER}", re.DOTALL)
+
+
+def make_placeholder(
+    name: str, *, example: str | None = None, value: str | None = None, issuer: str | None = None
+) -> str:
+    """A text for this variable that no other one contains.
+
+    Args:
+        example: what a value looks like, as the project's file shows it.
+        value: the real one, if it is known.
+        issuer: who issues it, as the project's file names the type.
+    """
+    shown = (value or example or "").strip()
+    if made := imitate_structure(shown):
+        return made
+    for sample in filter(None, (example, value)):
+        token = identify_token(sample)
+        if token is not None and token not in GENERAL and re.fullmatch(token.pattern, sample):
+            return _imitate_token(token.pattern, sample)
+    if made := imitate_key(shown):
+        return made
+    if example and _EXAMPLE.fullmatch(example):
+        return example[:-_RANDOM_LENGTH] + token_hex(_RANDOM_LENGTH // 2)
+    for token in TOKENS:
+        if token not in GENERAL and parse_issuer(token.name) == issuer:
+            return _imitate_token(token.pattern, "")
+    return _pad_to_length(f"fw_{re.sub('[^a-z0-9]+', '_', name.lower())}_{token_hex(20)}", value or "")
+
+
+def _imitate_token(pattern: str, sample: str) -> str:
+    """A text that an issuer's pattern matches, with the same mark as the sample: ``xoxb-``, not ``xoxp-``."""
+    found = ""
+    for _ in range(_MAX_TRIES):
+        text, mark = _generate_match(pattern)
+        if sample.startswith(text[:mark]):
+            found = text
+            longer = _pad_to_length(text, sample)
+            if len(longer) == len(sample) and re.fullmatch(pattern, longer):
+                return longer
+    return found or text
+
+
+def _pad_to_length(text: str, sample: str) -> str:
+    """The text, but not shorter than the sample; what is added looks like its end."""
+    return text + "".join(choice(text[-_RANDOM_LENGTH:]) for _ in range(len(sample) - len(text)))
+
+
+def _generate_match(pattern: str) -> tuple[str, int]:
+    """A random text that a pattern matches, and the length of the mark at its beginning."""
+    flat = f"(?:{pattern})"
+    while found := _GROUP.search(flat):
+        inner = "".join(choice(_ALTERNATION.split(found["inner"])) for _ in range(_count_repetitions(found)))
+        flat = flat[: found.start()] + inner + flat[found.end() :]
+    text, mark = "", None
+    for piece in _PIECE.finditer(flat):
+        if piece["set"] is None:
+            text += piece["letter"] * _count_repetitions(piece)
+            continue
+        if mark is None and piece["least"]:
+            mark = len(text)
+        members = re.compile(piece["set"])
+        letters = [each for each in ascii_letters + digits if members.match(each)]
+        letters = letters or [each for each in punctuation if members.match(each)]
+        text += "".join(choice(letters) for _ in range(_count_repetitions(piece)))
+    return text, len(text) if mark is None else mark
+
+
+def _count_repetitions(piece: re.Match[str]) -> int:
+    """The number of repetitions: the least, but enough to be drawn."""
+    if piece["maybe"]:
+        return 0
+    least = int(piece["least"] or 1)
+    return least if int(piece["most"] or least) < _RANDOM_LENGTH else max(least, _RANDOM_LENGTH)

@@ -1,0 +1,151 @@
+"""The credentials and host policy of a project, for the broker of one run."""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import FactoryWagerError
+from ...model.home import state_directory
+from ...project.location import MANIFEST_NAME
+from ...project.manifest.compiled import Manifest
+from ...project.manifest.requests import AllowedRequest
+from .credential import BrokerCredential
+from .hosts import HostPolicy, is_allowed, is_listed, list_allowed_hosts
+
+if TYPE_CHECKING:
+    from .blocked_hosts import BlockedHosts
+    from .project_reader import ProjectReader
+
+# Seconds: a program may repeat a request that no rule allows, and the store need not be asked each time.
+_MIN_READ_INTERVAL: Final = 2.0
+
+
+class ProjectCredentials(HostPolicy):
+    """A `CredentialSource` and `HostPolicy` that follows the project's manifest and store.
+
+    Rules count if the project is allowed as it is now.  Until its user allows a change, the earlier state decides:
+    which requests may carry a value, and which entry has it.
+
+    With ``public_only`` in the handed document, every public server passes.  Any other one must be in the project's
+    ``hosts`` or in the document's ``extra_hosts``, which has the same form.
+
+    Args:
+        report: see `BlockedHosts`.
+    """
+
+    def __init__(self, report: int | None = None) -> None:
+        self._report = report
+        self._blocked: BlockedHosts | None = None
+        self._blocked_lock = threading.Lock()
+        self._watched: Sequence[str] = ()
+        self._stamp: Sequence[int] = ()
+        self._lock = threading.Lock()
+        self._read_at = float("-inf")
+        self._cached: Sequence[BrokerCredential] = ()
+        self._handover: Mapping[str, Any] = {}
+        self._manifest = Manifest({})
+
+    def receive(self, handed: Mapping[str, Any]) -> None:
+        """Take what `run` hands over: at first all, later other values, such as those of a new lease."""
+        with self._lock:
+            if not self._handover:
+                self._handover = handed
+                self._manifest = Manifest(handed["manifest"])
+                allowed = os.path.join(state_directory() or "", "allowed")  # `Trust` renames its records into this
+                self._watched = [allowed, os.path.join(handed["root"], MANIFEST_NAME)]
+                self.has_changed()
+            self._cached = [
+                BrokerCredential(name, mark, None if value is None else value.encode("latin-1"), self._get_rules(name))
+                for name, (mark, value) in handed["credentials"].items()
+            ]
+
+    def get_cached(self) -> Sequence[BrokerCredential]:
+        return self._cached
+
+    def reload(self, *, only_if_changed: bool = False) -> Sequence[BrokerCredential]:
+        with self._lock, suppress(FactoryWagerError, OSError):
+            if is_changed := self._reader.reload():
+                self._manifest = self._reader.manifest
+                self._cached = [each._replace(requests=self._get_rules(each.name)) for each in self._cached]
+                if self._blocked is not None:
+                    self._blocked.forget_allowed()
+            elif only_if_changed:
+                return self._cached
+            is_missing = any(each.value is None for each in self._cached)
+            if is_missing or is_changed or time.monotonic() - self._read_at >= _MIN_READ_INTERVAL:
+                self._read_at = time.monotonic()
+                values = self._reader.read_values([each.name for each in self._cached])
+                self._cached = [each._replace(value=values.get(each.name, each.value)) for each in self._cached]
+        return self._cached
+
+    def record_use(self, outcome: str, name: str, request: str) -> None:
+        self._reader.record_use(outcome, name, request)
+
+    def allows(self, host: str, port: int) -> bool:
+        """Whether the project lets its programs reach a server that no rule names."""
+        is_open = self._manifest.agents.get("others") != "refuse" and not self._handover["contained"]
+        return is_open or self._handover.get("public_only") or is_listed(self.list_hosts(), host, port)
+
+    def must_be_public(self, host: str, port: int) -> bool:
+        return bool(self._handover.get("public_only")) and not is_listed(self.list_hosts(), host, port)
+
+    def list_hosts(self) -> Sequence[str]:
+        return list_allowed_hosts(self._manifest, self._handover)
+
+    def has_changed(self) -> bool:
+        before, self._stamp = self._stamp, [*map(_read_change_time, self._watched)]
+        return before != self._stamp
+
+    def refresh(self) -> None:
+        self.reload(only_if_changed=True)
+
+    def record_blocked(self, host: str, port: int) -> str:
+        values = [each.value.decode("latin-1") for each in self._cached if each.value]
+        return self._open_blocked().record(host, port, [*values, *(each.placeholder for each in self._cached)])
+
+    def report_closed_ports(self, ports: Sequence[int]) -> None:
+        if ports:
+            self._open_blocked().report_closed_ports(ports)
+
+    def _open_blocked(self) -> BlockedHosts:
+        from .blocked_hosts import BlockedHosts
+
+        with self._blocked_lock:
+            self._blocked = self._blocked or BlockedHosts(self._handover["root"], self._report, self._is_allowed)
+            return self._blocked
+
+    def _is_allowed(self, host: str, port: int) -> bool:
+        return is_allowed(self.list_hosts(), [rule for each in self._cached for rule in each.requests], host, port)
+
+    def flush_records(self) -> None:
+        """Write the records that wait."""
+        if "_reader" in self.__dict__:
+            self._reader.flush_records()
+
+    def close(self) -> None:
+        if "_reader" in self.__dict__:
+            self._reader.close()
+
+    @cached_property
+    def _reader(self) -> ProjectReader:
+        """Made when it is first needed, so that the command need not wait for its imports."""
+        from .project_reader import ProjectReader
+
+        return ProjectReader(self._handover)
+
+    def _get_rules(self, name: str) -> Sequence[AllowedRequest]:
+        declaration = self._manifest.declarations.get(name)
+        return () if declaration is None else declaration.requests
+
+
+def _read_change_time(path: str) -> int:
+    try:
+        return os.stat(path).st_mtime_ns
+    except OSError:
+        return 0

@@ -1,0 +1,136 @@
+"""`ProjectReader`: reads a project's rules and values again while its program runs, and records their use."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ... import __version__
+from ...flow.blocking import run
+from ...middleware.offline import OfflineMiddleware
+from ...model import Ref
+from ...model.operation import Caller
+from ...model.settings import Settings
+from ...operations import Operations
+from ...project.manifest.compiled import Manifest
+from ...project.outcome import ValueStatus, wipe_outcomes
+from ...project.project import Project, load_project
+from ...project.resolver import Resolver
+from ...project.trust import Trust
+from ...stores.registry import PROVIDERS
+from .usage_log import RuleUsageLog
+from .use_records import UseRecorder
+
+_MIN_WRITE_INTERVAL: Final = 1.0  # seconds; one use takes as long to write down as its whole request
+_MISSING: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
+
+
+class ProjectReader:
+    """The project and the store of one run.
+
+    Args:
+        handed: the project as its user has allowed it, and the options for reading its values again.
+    """
+
+    def __init__(self, handed: Mapping[str, Any]) -> None:
+        sys.argv[:1] = [handed["program"]]  # so the audit log names this process
+        self._profiles: Sequence[str] = handed["profiles"]
+        self._directory: str = handed["directory"]
+        self._project = Project(handed["root"], Manifest(handed["manifest"]), handed["digest"], ())
+        self._history = Trust().read_history(self._project) if handed.get("contained") else None
+        self._settings = Settings.current(**handed["flags"])
+        seconds = self._settings.offline
+        self.operations = Operations(
+            PROVIDERS.choice(self._settings),
+            timeout=handed["timeout"],
+            offline=None if seconds is None else OfflineMiddleware(seconds, serves=True),
+            caller=Caller("factorywager", "run", self._settings.reason, handed["purpose"]),
+        )
+        self._uses = RuleUsageLog(self._project.root)
+        self._lock = threading.Lock()
+        self._unwritten: Counter[tuple[str, str]] = Counter()  # uses, by name and request
+        self._callers_first = bool(handed.get("callers_first"))
+        self._written_at = float("-inf")
+        self.records = UseRecorder(handed["store"], handed["purpose"])
+
+    @property
+    def manifest(self) -> Manifest:
+        return self._project.manifest
+
+    def reload(self) -> bool:
+        """Take the project as it is now, if its user has allowed that; returns whether it is another state."""
+        project = load_project(self._directory, self._profiles, os.environ, __version__)
+        if project.digest == self._project.digest or not Trust().is_allowed(project):
+            return False
+        if self._history is not None:
+            # A sandboxed command can edit the manifest, and so bring back rules that the user allowed and then removed.
+            (was_written, known), (written, digests) = self._history, Trust().read_history(project)
+            if written == was_written or (project.digest in known and project.digest not in digests[-1:]):
+                return False
+            self._history = written, digests
+        self._project = project
+        return True
+
+    def read_values(self, names: Sequence[str]) -> Mapping[str, bytes | None]:
+        """The values as they are now, ``None`` for one that is not stored; without those that cannot be read now."""
+        declared = self.manifest.declarations
+        resolver = Resolver(
+            self._project,
+            self.operations,
+            environment=os.environ,
+            timeout=self.operations.timeout,
+            allowed=lambda: Trust().is_allowed(self._project),
+            settings=self._settings,
+        )
+        known = [name for name in names if name in declared]
+        outcomes = run(resolver.resolve_all(known, callers_first=self._callers_first, files_first=True))
+        try:
+            found: dict[str, bytes | None] = {}
+            for name, outcome in outcomes.items():
+                if outcome.value is not None:
+                    with outcome.value.lease() as view:
+                        found[name] = bytes(view)
+                elif outcome.status in _MISSING:
+                    found[name] = None
+            return found
+        finally:
+            wipe_outcomes(outcomes)
+            resolver.close()
+
+    def record_use(self, outcome: str, name: str, request: str) -> None:
+        if outcome == "untrusted":
+            self._uses.record("untrusted", name, request)
+            return
+        declaration = self.manifest.declarations.get(name)
+        if outcome != "used":
+            self._uses.record("refused", name, request, () if declaration is None else declaration.requests)
+            return
+        if declaration is not None:
+            entry = Ref(self.manifest.find_home_service(name), declaration.entry)
+            self.records.count(entry, request.rpartition(" ")[2].partition("/")[0].partition("?")[0])
+        with self._lock:
+            self._unwritten[name, request] += 1
+        if time.monotonic() - self._written_at >= _MIN_WRITE_INTERVAL:
+            self._write()
+
+    def flush_records(self) -> None:
+        """Write down the uses that wait for it."""
+        self._write()
+        self.records.flush()
+
+    def close(self) -> None:
+        self.flush_records()
+        self.operations.close()
+
+    def _write(self) -> None:
+        with self._lock:
+            uses, self._unwritten, self._written_at = self._unwritten, Counter(), time.monotonic()
+        for (name, request), times in uses.items():
+            declaration = self.manifest.declarations.get(name)
+            rules = () if declaration is None else declaration.requests
+            self._uses.record("used", name, request, rules, times=times)

@@ -1,0 +1,376 @@
+"""The proxy server that inserts values into a program's requests.
+
+Connections to hosts without a rule are tunneled unread. For a host with a rule, the broker terminates TLS with a
+certificate from the session's `CertificateAuthority`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import re
+import secrets
+import socket
+import ssl
+import traceback
+from base64 import b64decode
+from collections.abc import Coroutine, Mapping
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import UnavailableError
+from ...model.installation import format_extra_hint
+from ...model.named_tuple import NamedTuple
+from ..integrations.placeholders import BROKER_HOST
+
+try:
+    import h11
+except ImportError:
+    raise UnavailableError("the broker requires the `broker` extra", hint=format_extra_hint("broker")) from None
+
+from .certificates import CertificateAuthority
+from .credential import BrokerCredential, CredentialSource
+from .exchange import ClientRequest
+from .forwarding import Forwarder, HttpPeer
+from .hosts import HTTP, HTTPS, BlockedHostRejection, HostPolicy
+from .injector import CredentialInjector
+from .plain_http import PlainHttpForwarder
+from .rejection import Rejection
+from .routes import Connector
+from .streams import Stream, accept_clients, tunnel
+
+if TYPE_CHECKING:
+    from .network_sockets import NetworkSockets
+    from .postgresql_sessions import PostgreSqlProxy
+    from .redis_sessions import RedisProxy
+
+_HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
+_SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
+_MAX_HOST_LENGTH: Final = 254
+_MAX_LOGIN_BYTES: Final = 1 << 20  # bytes, with its name; a part of one is no login
+_REFRESH_TIMEOUT: Final = 20  # seconds for reading the rules again, which may wait for a store
+_IDLE_CHECK_DELAY: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
+_URL: Final = re.compile(rf"https?://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
+
+
+class _Tunnel(NamedTuple):
+    host: str
+    port: int
+    client: Stream
+    server: Stream
+
+    @property
+    def arrived(self) -> int:
+        return self.client.bytes_received + self.server.bytes_received
+
+
+class Broker:
+    """The proxy server. Subclasses extend `create_injector`, `serve_client` and `answer_connect`.
+
+    Args:
+        password, authority: made before; ``None``: new ones.
+        places, trusted, proxy, no_proxy, http_proxy: see `Connector`.
+        policy: decides about servers that no rule names; by default, all pass.
+
+    Attributes:
+        password: whoever has it may use the broker: ``http://fw:PASSWORD@127.0.0.1:PORT`` is the proxy's URL.
+        authority: the certificate, as PEM, that the program has to trust.
+        environment: the variables that hold TLS defaults for databases, such as ``PGSSLMODE``.
+
+    Raises:
+        ArgumentValueError: the proxy is one that cannot be used.
+    """
+
+    def __init__(
+        self,
+        credentials: CredentialSource,
+        *,
+        password: str | None = None,
+        authority: CertificateAuthority | None = None,
+        places: Mapping[tuple[str, int], int] | None = None,
+        trusted: str | None = None,
+        proxy: str | None = None,
+        no_proxy: str = "",
+        http_proxy: str | None = None,
+        policy: HostPolicy | None = None,
+    ) -> None:
+        self.password = password or secrets.token_urlsafe(24)
+        self._authority = authority or CertificateAuthority()
+        self.authority = self._authority.pem
+        self.environment: dict[str, str] = {}
+        self._policy = policy or HostPolicy()
+        self._routes = Connector(places, trusted, proxy, no_proxy, http_proxy, policy)
+        self._credentials = credentials
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._refreshing: asyncio.Task[Any] | None = None
+        self._tunnels: dict[asyncio.Task[Any], _Tunnel] = {}
+
+    async def serve(self, listener: socket.socket, network: NetworkSockets | None = None) -> None:
+        """Serve the clients of a socket until this is cancelled; then end their connections, and keep all records.
+
+        Args:
+            network: the sockets of a sandbox, whose direct connections are served too.
+        """
+        values = self.create_injector()
+
+        def start(work: Coroutine[Any, Any, None]) -> None:
+            task = asyncio.create_task(work)
+            self._tasks.add(task)
+            task.add_done_callback(self._on_task_done)
+
+        if network is not None:
+            from .direct import DirectConnections
+
+            def accepted(stream: Stream, host: str, port: int) -> None:
+                start(self._serve_direct(stream, host, port, values))
+
+            start(DirectConnections(network, accepted).serve(self._policy, self._refresh_policy))
+        try:
+            await accept_clients(listener, lambda stream: start(self.serve_client(stream, values)))
+        finally:
+            for task in self._tasks:
+                task.cancel()
+            await asyncio.gather(*self._tasks, return_exceptions=True)
+            await values.close()
+
+    def create_injector(self) -> CredentialInjector:
+        """Return what puts the credentials into requests, and load what the first such request needs."""
+        self._routes.prepare()
+        return CredentialInjector(self._credentials)
+
+    def _find_database_proxy(self, begun: bytes) -> PostgreSqlProxy | RedisProxy | None:
+        """What speaks a client's protocol, if that is not HTTP, which begins with a letter.  Few programs need them."""
+        if begun.startswith(b"\0"):  # the length of the first message
+            return self._postgresql
+        return self._redis if begun.startswith((b"*", b"\x16")) else None  # a command, or TLS
+
+    @cached_property
+    def _postgresql(self) -> PostgreSqlProxy:
+        from .postgresql_sessions import PostgreSqlProxy
+
+        return PostgreSqlProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
+
+    @cached_property
+    def _redis(self) -> RedisProxy:
+        from .redis_sessions import RedisProxy
+
+        return RedisProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
+
+    def _on_task_done(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        error = None if task.cancelled() else task.exception()
+        if error is not None:  # a fault of this program; an error's text could quote a request
+            last = traceback.extract_tb(error.__traceback__)[-1]
+            what = f"{type(error).__name__} in {last.name}, line {last.lineno} of {last.filename}"
+            task.get_loop().call_exception_handler(
+                {"message": f"the broker closed a connection after an internal error: {what}"}
+            )
+
+    async def serve_client(self, stream: Stream, values: CredentialInjector) -> None:
+        """Answer one client."""
+        client = HttpPeer(stream, h11.SERVER)
+        forwarding, plain = Forwarder(client, self._routes), PlainHttpForwarder(client, self._routes)
+
+        async def answer(request: ClientRequest) -> bool:
+            try:
+                self.check_password(request)
+                if request.method != "CONNECT":
+                    is_plain = request.target.lower().startswith("http://")
+                    asked = parse_proxy_request(request, HTTP if is_plain else HTTPS)
+                    await self._check_server(asked.host, asked.port, values, has_tls=not is_plain)
+                    return await (plain if is_plain else forwarding).forward(asked)
+                await self.answer_connect(client, request, values)
+                return False
+            except Rejection as refusal:
+                return await forwarding.reject(refusal, request)
+
+        try:
+            stream.unread(begun := await stream.read())
+            if speaker := self._find_database_proxy(begun):
+                await speaker.serve(stream, values)
+            else:
+                await forwarding.serve(answer)
+        except OSError:  # the client has gone, or does not trust the certificate
+            pass
+        finally:
+            plain.close()
+            stream.close()
+
+    async def _serve_direct(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
+        """Treat a connection that was redirected to the broker like CONNECT."""
+        from .rejection_reply import TLS_HANDSHAKE, peek_greeting
+
+        try:
+            await self._refresh_policy()
+            if host == "localhost" and values.has_rule_for("127.0.0.1", port):
+                host = "127.0.0.1"
+            has_tls = values.has_rule_for(host, port) and (await peek_greeting(stream, port)).startswith(TLS_HANDSHAKE)
+            try:
+                await self._check_server(host, port, values, has_tls=has_tls)
+                if has_tls:
+                    await self._intercept(stream, host, port, values)
+                elif port == HTTP and self._routes.find_proxy(host, port, plain=True):  # few allow CONNECT to port 80
+                    plain = PlainHttpForwarder(HttpPeer(stream, h11.SERVER), self._routes)
+                    await plain.serve(plain.forward, host, port)
+                else:
+                    await self._tunnel(stream, host, port, await self._routes.connect(host, port, direct=port == HTTP))
+            except Rejection as refusal:
+                await self._explain(stream, host, port, refusal, values)
+        except OSError:  # the client has gone, or does not trust the certificate
+            pass
+        finally:
+            stream.close()
+
+    async def _explain(
+        self, stream: Stream, host: str, port: int, refusal: Rejection, values: CredentialInjector
+    ) -> None:
+        from .rejection_reply import send_rejection
+
+        await send_rejection(stream, host, port, refusal, self._authority, self._routes, values)
+
+    async def _refresh_policy(self) -> None:
+        """Wait for the rules that the user has just allowed."""
+        if self._policy.has_changed():
+            reading = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
+            self._refreshing = asyncio.create_task(asyncio.wait({reading}, timeout=_REFRESH_TIMEOUT))
+        if self._refreshing is not None and not self._refreshing.done():
+            await asyncio.shield(self._refreshing)
+
+    def check_password(self, request: ClientRequest) -> None:
+        for name, value in request.headers:
+            if name.lower() == b"proxy-authorization":
+                scheme, _, login = value.partition(b" ")
+                try:
+                    password = b64decode(login).partition(b":")[2]
+                except ValueError:
+                    continue
+                if scheme.lower() == b"basic" and hmac.compare_digest(password, self.password.encode()):
+                    return
+        raise Rejection(407, "proxy authentication required: use the password in HTTPS_PROXY")
+
+    async def _check_server(self, host: str, port: int, values: CredentialInjector, *, has_tls: bool = True) -> None:
+        await self._refresh_policy()
+        for look_again in (True, False):
+            if (has_tls and values.has_rule_for(host, port)) or self._policy.allows(host, port):
+                return
+            if look_again:
+                await values.reload_if_due()
+        raise BlockedHostRejection(await asyncio.to_thread(self._policy.record_blocked, host, port))
+
+    async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
+        """Lead a client to a server, or answer in the server's place."""
+        host, port = _parse_address(_SERVER.fullmatch(request.target))
+        stream = client.stream
+        if host == BROKER_HOST:
+            await accept_tunnel(client)
+            await stream.start_tls(self._authority.context(host))
+            return await self._receive_logins(HttpPeer(stream, h11.SERVER), values)
+        try:
+            await self._check_server(host, port, values)
+            server = None if values.has_rule_for(host, port) else await self._routes.connect(host, port)
+        except BlockedHostRejection as refusal:
+            await accept_tunnel(client)
+            return await self._explain(stream, host, port, refusal, values)
+        try:
+            await accept_tunnel(client)
+        except BaseException:
+            if server is not None:
+                server.close()
+            raise
+        if server is None:
+            return await self._intercept(stream, host, port, values)
+        return await self._tunnel(stream, host, port, server)
+
+    async def _tunnel(self, stream: Stream, host: str, port: int, server: Stream) -> None:
+        """Pass everything on unread."""
+        task = asyncio.current_task()
+        assert task is not None
+        self._tunnels[task] = _Tunnel(host, port, stream, server)
+        try:
+            await tunnel(stream, server)
+        finally:
+            del self._tunnels[task]
+
+    async def _intercept(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
+        """Begin TLS in the place of a server that a rule names, and forward the requests."""
+        try:
+            await stream.start_tls(self._authority.context(host))
+        except ssl.SSLError as error:
+            return values.record_untrusted(host, port, error)
+        if stream.protocol == "h2":
+            from .http2 import Http2Forwarder  # few programs need it
+
+            return await Http2Forwarder(stream, host, port, values).serve(self._routes)
+        forwarding = Forwarder(HttpPeer(stream, h11.SERVER), self._routes, values)
+        return await forwarding.serve(forwarding.forward, host, port)
+
+    async def _receive_logins(self, client: HttpPeer, values: CredentialInjector) -> None:
+        """Answer a helper with placeholders for the logins of tools."""
+        forwarding = Forwarder(client, self._routes)
+
+        async def answer(request: ClientRequest) -> bool:
+            events = await client.read_body(_MAX_LOGIN_BYTES)
+            try:
+                login = values.logins.register(b"".join(each.data for each in events if isinstance(each, h11.Data)))
+            except Rejection as refusal:
+                return await forwarding.reject(refusal, request)
+            await self._close_idle_tunnels(login)
+            text = login.placeholder.encode()
+            head = h11.Response(status_code=200, headers=[(b"Content-Length", str(len(text)).encode())])
+            await client.send(head, h11.Data(data=text), h11.EndOfMessage())
+            return client.start_next_request()
+
+        await forwarding.serve(answer)
+
+    async def _close_idle_tunnels(self, login: BrokerCredential) -> None:
+        """Have a tool that waits for its login make a new connection, in which the broker can see its requests.
+
+        Most have one by then, because they ask for the login when a request without one was refused.  A tunnel stays if
+        its client waits for an answer, or gets one now.  The first request of a connection is an exception: what the
+        server sends at the end of TLS's handshake can pass for its answer.
+        """
+        before = {
+            task: tunnel.arrived
+            for task, tunnel in self._tunnels.items()
+            if login.requests[0].matches_server(tunnel.host, tunnel.port)
+            and tunnel.server.last_received_at > tunnel.client.last_received_at
+        }
+        if not before:
+            return
+        await asyncio.sleep(_IDLE_CHECK_DELAY)
+        quiet = {
+            task for task, arrived in before.items() if task in self._tunnels and self._tunnels[task].arrived == arrived
+        }
+        if quiet:
+            for task in quiet:
+                task.cancel()
+            await asyncio.wait(quiet)
+            await asyncio.sleep(0)  # `asyncio` closes a socket one step later
+
+
+async def accept_tunnel(client: HttpPeer) -> None:
+    """Answer that the connection leads to the server from here on."""
+    client.http.next_event()  # the end of the request
+    await client.send(h11.Response(status_code=200, headers=[], reason=b"Connection established"))
+    client.stream.unread(client.http.trailing_data[0])
+
+
+def _parse_address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[str, int]:
+    """The server that a client asks a proxy for."""
+    port = int(found["port"] or default_port) if found is not None else 0
+    if found is None or not 0 < port < 65536 or len(found["host"]) > _MAX_HOST_LENGTH:
+        raise Rejection(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
+    return found["host"].strip("[]").lower(), port
+
+
+def parse_proxy_request(request: ClientRequest, default_port: int) -> ClientRequest:
+    """The request to a server, from one that a proxy gets.
+
+    Raises:
+        Refusal: it is for no HTTP or HTTPS URL.
+    """
+    found = _URL.fullmatch(request.target)
+    host, port = _parse_address(found, default_port)
+    target = (found and found["target"]) or "/"
+    headers = [each for each in request.headers if each[0].lower() != b"host"]  # RFC 9112, 3.2.2: the URL's counts
+    return ClientRequest(request.method, target, headers, host, port)

@@ -1,0 +1,64 @@
+"""`ReportingBroker`: tells `fw mcp` which project the broker serves, and which of its secrets are stored.
+
+Behind the broker, `fw mcp` has only placeholders, and in the sandbox it cannot reach the store.  It asks with a CONNECT
+request for `status_client.STATUS_TARGET`, which needs the session's password.  The response has no secret's value.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Any
+
+from ...errors import FactoryWagerError
+from .proxy import Broker
+from .status_client import STATUS_TARGET
+
+if TYPE_CHECKING:
+    from .exchange import ClientRequest
+    from .forwarding import HttpPeer
+    from .injector import CredentialInjector
+    from .project_reader import ProjectReader
+
+
+class ReportingBroker(Broker):
+    """A `Broker` that also answers status requests.
+
+    Attributes:
+        handed: the document from `fw run`.
+    """
+
+    handed: Mapping[str, Any]
+
+    async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
+        if request.target != STATUS_TARGET:
+            return await super().answer_connect(client, request, values)
+        body = json.dumps(await asyncio.to_thread(self._build_status)).encode()
+        return await client.stream.write(b"HTTP/1.1 200 OK\r\n\r\n" + body)
+
+    def _build_status(self) -> dict[str, Any]:
+        from .project_reader import ProjectReader
+
+        held = {each.name: each for each in self._credentials.reload()}
+        stored = {name: True for name, each in held.items() if each.value is not None}
+        with closing(ProjectReader(self.handed)) as reader:
+            with suppress(FactoryWagerError, OSError):  # the manifest that was allowed last stays in effect
+                reader.reload()
+            stored = _check_stored(reader, skipped=stored) | stored
+        return {
+            **{key: self.handed[key] for key in ("root", "profiles", "flags", "store", "contained")},
+            "manifest": reader.manifest.document,
+            "stored": stored,
+            "placeholders": {name: each.placeholder for name, each in held.items()},
+        }
+
+
+def _check_stored(reader: ProjectReader, skipped: Mapping[str, bool]) -> dict[str, bool]:
+    """Whether each secret has a value; without those that cannot be read."""
+    names = [name for name, each in reader.manifest.declarations.items() if each.secret and name not in skipped]
+    try:
+        return {name: value is not None for name, value in reader.read_values(names).items()}
+    except (FactoryWagerError, OSError):
+        return {}

@@ -1,0 +1,63 @@
+"""Records in the audit log which secret was sent to which server, and how often.
+
+There is one record a minute for each entry and server.  A broker that is killed loses at most that minute's counts.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from ...middleware.audit.format.record import draft_record
+from ...model import Ref
+from ...model.home import default_home
+
+if TYPE_CHECKING:
+    from ...middleware.audit.log import AuditLog
+
+
+class UseRecorder:
+    """Counts the uses of each secret and server, and writes them to the audit log.
+
+    Args:
+        store: the name of the store that has the entries.
+        purpose: the program that sends the requests.
+    """
+
+    def __init__(self, store: str, purpose: str) -> None:
+        self._store = store
+        self._purpose = purpose
+        self._lock = threading.Lock()
+        self._counts: Counter[tuple[Ref, str]] = Counter()
+
+    def count(self, entry: Ref, server: str) -> None:
+        with self._lock:
+            self._counts[entry, server] += 1
+
+    def flush(self) -> None:
+        """Record the uses since the last time, if the log is on."""
+        with self._lock:
+            counts, self._counts = self._counts, Counter()
+        if not counts or (log := _open_audit_log()) is None:
+            return
+        drafts = []
+        for (entry, server), count in counts.items():
+            requests = f"{server}, {count:,} request{'' if count == 1 else 's'}"
+            members = {"who": log.who, "store": self._store, "end": "ok", "by": "run"}
+            of = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
+            drafts.append(draft_record("use", members, of))
+        if not log.write_soon(drafts):
+            for _ in drafts:
+                log.count_missed()
+
+
+def _open_audit_log() -> AuditLog | None:
+    """The user's log, if there is one; a program that runs already notices when it is turned on."""
+    directory = f"{default_home()}{os.sep}audit"
+    if not os.path.exists(f"{directory}{os.sep}state"):
+        return None
+    from ...middleware.audit.recorder import get_active_log
+
+    return get_active_log(directory)

@@ -1,0 +1,1 @@
+"""Clients for PostgreSQL, MariaDB, Redis and RabbitMQ, as far as rotation and the broker need them."""

@@ -1,0 +1,106 @@
+"""Take a short tour: import an example project's `.env` file, run its app, and undo the import.
+
+The demo runs the real commands in a temporary directory and cleans up afterwards. It does not read or change your own
+projects or secrets.
+"""
+
+from __future__ import annotations
+
+from textwrap import wrap
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from .... import __version__
+from ....cli.options import DryRunOptions
+from ....cli.output import BOLD, CYAN, adapt_program_name, colorize
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.terminal.interrupts import guarantee_cleanup
+from ....cli.terminal.width import terminal_width
+from .example_project import ENTRIES, ExampleProject
+
+if TYPE_CHECKING:
+    from ...diagnostics.commands.documents import Demonstrated, SceneShown
+
+_INDENT: Final = "  "
+
+_NEXT_STEPS: Final = """
+The example project has been deleted. To get started in your own project:
+  fw import              move the secrets out of .env
+  fw run -- npm start    run your app with its secrets
+For more, run `fw help` or read docs/start/ in the repository."""
+
+
+class Options(DryRunOptions):
+    pass
+
+
+class Scene(NamedTuple):
+    """One command.
+
+    Attributes:
+        command: as the user types it.
+        call: the same in Python; empty if there is none.
+    """
+
+    title: str
+    command: str
+    call: str = ""
+
+
+_SCENES: Final = (
+    Scene("This project keeps its secrets in .env, where any process can read them", "cat .env"),
+    Scene("Move the secrets into the store", "fw import"),
+    Scene("The secret values are gone from .env", "cat .env"),
+    Scene("Run the app with its secrets as environment variables", "fw run -- python3 app.py", "load()"),
+    Scene(
+        "Read one secret by its stored name, which ends its fw:// line in .env",
+        "fw get api-token",
+        'await secrets.get(service, "api-token")',
+    ),
+    Scene("Changed your mind? Undo the import", "fw import --undo"),
+)
+
+
+def run(session: Session, options: Options) -> Result[Demonstrated]:
+    sandbox = ExampleProject(session)
+    output = session.output
+    output.stream(colorize(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD))
+    scenes: list[SceneShown] = []
+
+    def play() -> None:
+        for scene in _SCENES:
+            output.stream(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
+            said = [] if options.dry_run else sandbox.run(scene.command)
+            for line in said:
+                output.stream("\n".join(_wrap_line(line)))
+            scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": said})
+
+    if options.dry_run:
+        sandbox.check_writable()
+        play()
+    else:
+        with guarantee_cleanup(sandbox.clear):
+            sandbox.create()
+            play()
+    return Result(
+        lambda: {
+            "store": sandbox.store,
+            "service": sandbox.service,
+            "scenes": scenes,
+            "deleted": 0 if options.dry_run else len(ENTRIES),
+            "dry_run": options.dry_run,
+        },
+        text=None if options.dry_run else adapt_program_name(_NEXT_STEPS),
+        note="dry run: no commands were run and nothing was stored" if options.dry_run else (),
+    )
+
+
+def _wrap_line(line: str) -> list[str]:
+    return wrap(
+        line,
+        terminal_width(),
+        initial_indent=_INDENT,
+        subsequent_indent=2 * _INDENT,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )

@@ -1,0 +1,231 @@
+"""Dry runs of `fw import`, `fw migrate` and `fw integrate` without the store, to see what each leaves in a file."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
+from typing import Final, NamedTuple
+
+from ....errors import ConflictError, PlatformError
+from ....flow import Deadline, Flow
+from ....migration.importing.batch import plan_batch
+from ....migration.importing.choosing import ImportSelection
+from ....migration.importing.finding import locate_file
+from ....migration.importing.gathering import gather_input
+from ....migration.importing.planning import FolderPlan, ImportContext
+from ....migration.importing.targets import ServiceDefaults
+from ....migration.mcp.configs import parse_config
+from ....migration.mcp.planning import name_service, plan_mcp_import
+from ....migration.mcp.tokens import find_tokens
+from ....migration.mcp.wrapping import McpLauncher
+from ....migration.migrations import MigrationJob
+from ....migration.selection import MigrationSelection, select_values
+from ....model.ref import HELPERS, Ref
+from ....model.reference import Reference
+from ....model.settings import DEFAULT_SERVICE
+from ....model.standard_names import NAME_OF_VARIABLE
+from ....operations import Operations
+from ....project import value_files
+from ....stores.memory import MemoryStore
+from ....system.files.exchange import read_if_exists
+from ....system.processes import Command, RunProcess, find_program
+from ...integrations import registry
+from ...integrations.setup import npm
+from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, require_in_path, tool_paths
+from .findings import Exposure, shorten_path
+from .locations import CredentialFile, list_locations
+from .reading import examine_file
+
+_OLDEST_PIP: Final = (23, 1)  # see `tools.integrations.pip`
+
+
+class FixPreview(NamedTuple):
+    """What a command would do about an exposure.
+
+    Attributes:
+        moves: whether it would move any of its secrets.
+        notes: sentences about those that it would leave.
+        options: arguments without which it would fail, or move too much.
+        clashing: dotenv files that cannot be imported with the others, because they disagree on a variable.
+        has_steps: whether the notes already say what to do.
+        protected: the variables whose entries are protected, which `fw import` overwrites only with ``--force``.
+    """
+
+    moves: bool
+    notes: tuple[str, ...] = ()
+    options: tuple[str, ...] = ()
+    clashing: tuple[str, ...] = ()
+    has_steps: bool = False
+    protected: tuple[str, ...] = ()
+
+
+class FixPlanner:
+    """Plans one command after another, and remembers the entries that each would store.
+
+    Args:
+        stored: references to the unprotected entries that the store has now.
+        protected: its other entries.
+    """
+
+    def __init__(self, stored: Iterable[str], protected: Collection[Ref]) -> None:
+        self._stored = set(stored)
+        self._protected = protected
+        self._claimed: dict[Ref, int] = {}  # the hash of each value
+
+    def plan_import(self, exposure: Exposure, folder: str, deadline: Deadline) -> Flow[FixPreview]:
+        """Plan `fw import` of an exposure's dotenv files in a folder."""
+        named = []
+        for file in exposure.files:
+            named.append((yield from value_files.read_value_file(file, "dotenv", deadline)))
+        gathered = yield from gather_input(named, ServiceDefaults(DEFAULT_SERVICE, False, ()), deadline, folder)
+        with closing(Operations(MemoryStore())) as operations:
+            survey = gathered.survey
+            context = ImportContext(operations, ImportSelection(), survey.top, survey.list_loadable_files(), None, None)
+            try:
+                batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
+            except ConflictError:
+                if any(target.file for target, _ in gathered.folders):  # it depends on what is stored
+                    return FixPreview(True)
+                raise
+        paths = {path for plan in batch.plans for path in self._find_clashing(plan)}
+        if clashing := tuple(file for file in exposure.files if locate_file(file) in paths):
+            return FixPreview(False, clashing=clashing)
+        options: tuple[str, ...] = ()
+        entries = _list_entries(batch.jobs)
+        if batch.root.file is not None and not self._claim_entries(entries):
+            return FixPreview(False, ("Another checkout of this project has different values.",))
+        # `import` keeps local folders apart, but clones of one remote share a service.
+        if batch.root.file is None and not batch.root.service.startswith("local."):
+            options = self._choose_service(entries, batch.root.service, folder)
+        moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
+        left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
+        notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.why}." for each in left)
+        names = {Ref(job.service, each.name): each.found.key for job in batch.jobs for each in job.chosen}
+        protected = () if options else tuple(name for ref, name in names.items() if ref in self._protected)
+        return FixPreview(moves, tuple(notes), options, protected=protected)
+
+    def plan_mcp_import(self, path: str, deadline: Deadline) -> Flow[FixPreview]:
+        """Plan `fw import` of an MCP file.  The servers that it cannot fix have a row of their own."""
+        raw = yield from value_files.read_raw(path, deadline)
+        config = parse_config(raw, path)
+        tokens = find_tokens(config, only_servers=True)
+        plan = plan_mcp_import(config, raw, tokens, name_service(config.project), McpLauncher("fw"), "", set())
+        options = self._choose_service(_list_entries([plan.job] if plan.job else []), plan.service, path)
+        others = {token.server for token in plan.left} - {"", *(token.server for token in plan.moved)}
+        return FixPreview(bool(plan.moved), options=(*options, *_exclude_names(others)))
+
+    def plan_migration(self, exposure: Exposure, form: str, deadline: Deadline) -> Flow[FixPreview]:
+        """Plan `fw migrate --replace --secrets` of an exposure's files."""
+        moved = set[str]()
+        for file in exposure.files:
+            source = yield from value_files.read_value_file(file, form, deadline)
+            chosen = select_values([source], MigrationSelection(secrets=True), DEFAULT_SERVICE)
+            moved.update(each.found.key for each in chosen if each.found.places)
+        left = [name for name in exposure.names if name not in moved]
+        notes = (f"`fw migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
+        settings = moved.intersection(NAME_OF_VARIABLE).difference(exposure.names)  # such as DATABASE_HOST
+        return FixPreview(len(left) < len(exposure.names), notes, _exclude_names(settings))
+
+    def plan_integration(
+        self, exposure: Exposure, environment: Mapping[str, str], deadline: Deadline
+    ) -> Flow[FixPreview]:
+        """Plan `fw integrate` of an exposure's tool."""
+        tool, path = exposure.tool or "", os.path.realpath(exposure.files[0])
+        paths = tool_paths(tool, environment)
+        if path not in paths:
+            return FixPreview(False, (f"`fw integrate {tool}` does not read this file.",))
+        module = registry.integration(tool)
+        program = require_in_path(module.PROGRAM, environment)
+        raws = [read_if_exists(each, CONFIGURATION_FILE) for each in paths]
+        texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in raws]
+        change = yield from plan_change(module, paths, texts, (), program, environment)
+        after = (change.texts[paths.index(path)] or "").encode("utf-8", "surrogateescape")
+        rows = examine_file(CredentialFile(path, tool, _find_format(exposure, environment)), after)
+        left = [name for row in rows if isinstance(row, Exposure) for name in row.names]
+        notes = [f"`fw integrate {tool}` leaves {', '.join(left)}."] if left else []
+        if len(left) >= len(exposure.names):
+            return FixPreview(False, tuple(notes))
+        if tool == "pip" and (yield from _is_pip_outdated(environment, deadline)):
+            raise PlatformError("pip before 23.1 cannot use the store", hint="update pip, then run `fw integrate pip`")
+        entries = {Ref(HELPERS, name): value for name, value in change.values.items()}
+        entries |= {Ref(*account): password for account, password in change.passwords.items()}
+        if (not exposure.is_in_use and _has_moved_registry(texts)) or not self._claim_entries(entries):
+            return FixPreview(False, ("Another file has credentials for the same server.",))
+        return FixPreview(True, tuple(notes))
+
+    def _is_stored(self, ref: Ref) -> bool:
+        return ref in self._protected or str(Reference(ref)) in self._stored
+
+    def _claim_entries(self, entries: Mapping[Ref, str]) -> bool:
+        """Reserve all these entries, unless an earlier command stores another value in one."""
+        if any(self._claimed.get(ref, hash(value)) != hash(value) for ref, value in entries.items()):
+            return False
+        self._claimed |= {ref: hash(value) for ref, value in entries.items()}
+        return True
+
+    def _choose_service(self, entries: Mapping[Ref, str], service: str, path: str) -> tuple[str, ...]:
+        """The option for a separate service, if the usual one may have other values under these names."""
+        if not any(map(self._is_stored, entries)) and self._claim_entries(entries):
+            return ()
+        return ("--service", f"{service}.{slugify_path(path)}")
+
+    def _find_clashing(self, plan: FolderPlan) -> Iterator[str]:
+        """The files whose value would go to the entry of another file, of this import or an earlier one."""
+        target = plan.target
+        values = {(move.found.key, move.file.mode): move.found.value for move in plan.moves if move.is_new}
+        for each in plan.left:
+            is_different = values.get((each.name, each.file.mode), each.found.value) != each.found.value
+            if each.is_wanted and is_different and os.path.basename(each.file.path) != ".env.local":
+                yield each.file.path
+        imported = {os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files}
+        for move in plan.moves:
+            is_beside = imported and move.file.path not in imported and not move.file.path.endswith(".local")
+            if is_beside and move.is_new and self._is_stored(Ref(target.name_service(move.file.mode), move.entry)):
+                yield move.file.path
+
+
+def slugify_path(path: str) -> str:
+    """A path as a part of a service's name."""
+    return re.sub(r"[^a-z0-9]+", "-", shorten_path(path).lower())[-60:].strip("-")
+
+
+def _list_entries(jobs: Iterable[MigrationJob]) -> dict[Ref, str]:
+    return {Ref(job.service, each.name): each.found.value for job in jobs for each in job.chosen}
+
+
+def _exclude_names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(word for name in sorted(names) for word in ("--except", name))
+
+
+def _find_format(exposure: Exposure, environment: Mapping[str, str]) -> str:
+    """The format in which the checkup has read a tool's file."""
+    forms = {
+        os.path.realpath(os.path.join(base, source.path)): source.form
+        for base, source in list_locations(os.path.expanduser("~"), environment)
+    }
+    return forms.get(os.path.realpath(exposure.files[0]), "text")
+
+
+def _has_moved_registry(texts: Sequence[str | None]) -> bool:
+    """Whether the store already has a login for one of the registries in a project's ``.npmrc``."""
+    listed, text = texts
+    return any(
+        re.search(rf"(?m)^//{re.escape(place)}/?:_", text or "") for place in npm.list_moved_registries(listed or "")
+    )
+
+
+def _is_pip_outdated(environment: Mapping[str, str], deadline: Deadline) -> Flow[bool]:
+    try:
+        # a pip.py in the current directory must not run
+        argv = [
+            find_program("python3", environment),
+            "-Bc",
+            "import sys; del sys.path[0]; import pip; print(pip.__version__)",
+        ]
+        done = yield RunProcess(Command(argv, environment), deadline)
+    except PlatformError:
+        return False
+    version = tuple(map(int, re.findall(rb"\d+", done.output)[:2]))
+    return done.status == 0 and version < _OLDEST_PIP

@@ -1,0 +1,316 @@
+"""`examine_file` and `examine_environment`: the plaintext credentials in one place."""
+
+from __future__ import annotations
+
+import os
+import re
+import threading
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import Final
+
+from ....detection.heuristics import Appearance, classify_value
+from ....detection.private_keys import inspect_key, list_keys
+from ....errors import FactoryWagerError, UnavailableError
+from ....formats import registry, sops
+from ....formats.classification import find_suspicion, is_public_name, is_value, judge_found_value
+from ....formats.found import FoundValue
+from ....formats.names import make_display_key
+from ....matching.copies import Hit
+from ....matching.detector import SecretDetector, find_possible_secrets
+from ....migration.importing.finding import find_top, is_home
+from ....migration.importing.readers import is_project_folder
+from ....migration.mcp.configs import is_mcp_file, parse_config
+from ....migration.mcp.tokens import find_tokens
+from ....model.op_references import has_op_reference
+from ....model.plurals import format_count
+from ....system.files.reading import decode_file_text
+from .findings import CheckupGap, Exposure, ExposureKind
+from .locations import CredentialFile
+from .scope import is_code, suggests_credentials
+
+_ENCRYPTED: Final = (
+    b"\0GITCRYPT",
+    b"age-encryption.org/",
+    b"-----BEGIN AGE ",
+    b"-----BEGIN PGP MESS",
+    b"$ANSIBLE_VAULT",
+)
+_KINDS: Final[Mapping[str, ExposureKind]] = {"dotenv": "dotenv", "shell": "shell", "fish": "shell", "script": "shell"}
+_VALUE: Final = r"""(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s;#]+)"""
+_ASSIGNMENTS: Final = tuple(
+    re.compile(rf"(?im)^[^#\n]{{0,200}}?{start}{_VALUE}")
+    for start in (
+        r"\b(?:setx|Set-Item(?: -Path)?)[ \t]+(?:env:\\?)?(?P<name>\w+)[ \t]+(?:-Value[ \t]+)?",
+        r"\bSETUVAR (?:--\w+ )*(?P<name>\w+):",  # fish_variables
+        r"\$\{?(?:\w+:)?(?P<name>\w+)\}?[ \t]*=[ \t]*",  # PowerShell
+        r"""SetEnvironmentVariable\(\s*["'](?P<name>\w+)["']\s*,\s*""",
+    )
+)
+_COMPUTED: Final = re.compile(r"""[($\[@&]|"[^"]*\$[\w({]|[A-Z][a-z]+-[A-Z][A-Za-z]+\Z""")
+# Kinds of tokens that only identify an account, or that their issuers mean to be published.
+_PUBLIC_KINDS: Final = ("key id", "public key", "browser key")
+_NAME_BEFORE: Final = re.compile(rb"""(\w+)["']?[ \t]*[:=][ \t]*["']?\Z""")
+# Up to the end of a value that only names something: a PGP key, or the secret in `kubectl get secret NAME`.
+_IDENTIFIER_CONTEXT: Final = re.compile(
+    rb"""(?i:(?:signing|gpg|default|recv)[-_]?keys?["':= \t]+(?:0x)?(?:[0-9a-f]{16}|[0-9a-f]{40}))\Z"""
+    rb"|[a-z] secrets? [a-z0-9]+(?:-[a-z0-9]+)+\Z"
+)
+_FIREBASE: Final = re.compile(
+    rb"mobilesdk_app_id|GOOGLE_APP_ID|authDomain|messagingSenderId"
+)  # its API keys are public
+# Formats that are not read as such where no tool is known to read them; the detector judges those files.
+_GENERIC_FORMATS: Final = frozenset({"dotenv", "shell", "fish", "ini", "json", "yaml", "toml", "keepass", "1password"})
+_RECOVERY_CODES: Final = re.compile(r"(?i)(?:recovery|backup)[-_ ]?codes")
+_PASSWORD_LIST: Final = re.compile(r"(?i)(?:.*[-_. ])?pass(?:word|phrase)s?")
+_HEX: Final = re.compile(r"[0-9A-Fa-f-]+")  # without a name, it is an ID
+_ONE_WORD: Final = re.compile(r"[^\s=:{<]+=*")
+_LOGIN_SIZE: Final = 4096  # bytes
+_SECRET_AFTER_ID: Final = re.compile(rb"[:,\s]+[A-Za-z0-9+/]{30,}")  # as in AWS's accessKeys.csv
+_SSH_KEYS: Final = (b"-----BEGIN OPENSSH ", b"PuTTY-")
+_ENGINE_LOCK: Final = threading.Lock()  # an abandoned worker may wake up
+# Variables of desktops, terminals and prompts that only identify a session.
+_SESSION_VARIABLES: Final = ("XDG_", "STARSHIP_", "ITERM_", "WARP_", "KITTY_", "ATUIN_SESSION", "SECURITYSESSIONID")
+_IN_DATABASE: Final = re.compile(rb'"(refresh_token|private_key)": ?"[^"]')  # gcloud keeps JSON in SQLite
+
+
+def examine_file(source: CredentialFile, raw: bytes) -> Iterator[Exposure | CheckupGap]:
+    """The exposures in a file.  One that cannot be parsed is searched as text, and is a gap if that finds nothing."""
+    if source.form == "unknown":
+        yield from _examine_unknown(source, raw)
+        return
+    if source.form == "key":
+        if not (keys := list_keys(raw)):
+            yield from _examine_text(source._replace(tool="other"), raw)
+        elif any(key.protection == "none" for key in keys):
+            yield Exposure("ssh-key", "key without a passphrase", (source.path,), tool=source.tool)
+        return
+    if raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
+        return
+    try:
+        yield from _examine_mcp(source, raw) if source.form == "mcp" else _examine_values(source, raw)
+    except FactoryWagerError as error:
+        lines = _find_lines(raw)
+        yield (
+            _build_exposure(source, "text", lines)
+            if lines
+            else CheckupGap(source.path, error.message.removeprefix(source.path).lstrip(":, "))
+        )
+
+
+def _examine_unknown(source: CredentialFile, raw: bytes) -> list[Exposure]:
+    """A file of the general search, or one that the user has specified."""
+    if raw.startswith(_SSH_KEYS):
+        return _examine_as(source._replace(tool="ssh"), "key", raw)
+    if raw.startswith(b"SQLite format") and suggests_credentials(os.path.basename(source.path)):
+        return _examine_as(source, "database", raw)
+    if "\0" in decode_file_text(raw[:1024]) or raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
+        return []
+    known = registry.recognize(source.path)
+    if known is not None and known.name not in _GENERIC_FORMATS and (known.name != "csv" or b"assword" in raw[:300]):
+        if rows := _examine_as(source, known.name, raw):
+            return rows
+    elif b"mcp" in raw and is_mcp_file(source.path) and (rows := _examine_as(source, "mcp", raw)):
+        return rows
+    return _examine_text(source, raw)
+
+
+def _examine_text(source: CredentialFile, raw: bytes) -> list[Exposure]:
+    name = os.path.basename(source.path)
+    if source.tool == "history":
+        raw = raw.replace(b"\\040", b" ")  # as libedit writes a space
+    lines = _find_lines(raw, is_strict=is_code(name))
+    if (
+        not lines
+        and len(raw) <= _LOGIN_SIZE
+        and not is_code(name)
+        and (suggests_credentials(name) or source.tool != "other")
+    ):
+        lines = _find_login(source.path, raw)
+    if not lines:
+        return []
+    if raw.startswith(b"-----BEGIN ") and list_keys(raw):
+        return [_build_exposure(source._replace(tool="key"), "text", lines)._replace(what="private key")]
+    row = _build_exposure(source, "text", lines)
+    return [row if source.tool in ("other", "history") else row._replace(kind="login")]
+
+
+def _examine_as(source: CredentialFile, form: str, raw: bytes) -> list[Exposure]:
+    """The exposures in a file that may have this format."""
+    return [row for row in examine_file(source._replace(form=form), raw) if isinstance(row, Exposure)]
+
+
+def _find_login(path: str, raw: bytes) -> list[str]:
+    """The lines whose secret only the file's name or structure shows, as in ``master.key``."""
+    name, text = os.path.basename(path).removesuffix(".txt"), decode_file_text(raw).strip()
+    if _RECOVERY_CODES.search(name) and "." not in name:
+        return ["line 1"] if text else []
+    is_list = _PASSWORD_LIST.fullmatch(name) is not None
+    if is_list and len(text.splitlines()) == 1 and is_value(name, text):
+        return ["line 1"]
+    words = [(word, at) for at, line in enumerate(text.splitlines(), 1) for word in line.split()]
+    founds = [
+        FoundValue(name, *each) for each in words if (is_list or len(words) == 1) and _ONE_WORD.fullmatch(each[0])
+    ]
+    if (known := registry.recognize(path)) is not None and known.name in ("json", "yaml", "toml", "ini"):
+        with suppress(FactoryWagerError):  # nothing says that it must have this format
+            founds = known.read(raw, path, {})
+    is_login = suggests_credentials(name) or b'"username"' in raw  # there, "key" is no index
+    least, lines = Appearance.PASSWORD if is_login else Appearance.RANDOM, set[int]()
+    for found in founds:
+        suspicion = find_suspicion(
+            "api_key" if is_login and found.key.rpartition(".")[2] == "key" else found.key, found.value
+        )
+        reasons = (
+            ("name", "random") if (is_login or found.key == name) and not _HEX.fullmatch(found.value) else ("name",)
+        )
+        if suspicion is not None and suspicion.reason in reasons and classify_value(found.value) >= least:
+            lines.add(found.line or 1)
+    return [f"line {line}" for line in sorted(lines)]
+
+
+def examine_environment(environment: Mapping[str, str]) -> list[Exposure]:
+    """The secrets that every program started from this shell inherits."""
+    names = [make_display_key(name) for name, value in sorted(environment.items()) if _is_exported_secret(name, value)]
+    return [Exposure("environment", describe_names(names), names=tuple(names))] if names else []
+
+
+def describe_names(names: Sequence[str]) -> str:
+    """One secret by its name, several by their number."""
+    return names[0] if len(names) == 1 and len(names[0]) <= 30 else format_count(len(names), "secret")
+
+
+def _is_exported_secret(name: str, value: str) -> bool:
+    suspicion = None if name.startswith(_SESSION_VARIABLES) else find_suspicion(name, value)
+    return suspicion is not None and suspicion.reason != "random" and not has_op_reference(value)
+
+
+def _examine_mcp(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
+    if not is_mcp_file(os.path.realpath(source.path)) and not is_mcp_file(source.path):
+        yield from _examine_text(source._replace(tool="other"), raw)
+        return
+    by_obstacle: dict[str | None, list[str]] = {}
+    for token in find_tokens(parse_config(raw, source.path)):
+        by_obstacle.setdefault(token.problem, []).append(token.label)
+    for obstacle, names in by_obstacle.items():
+        what = format_count(len(names), "MCP token")
+        yield Exposure("mcp", what, (source.path,), tuple(names), obstacle=obstacle)
+
+
+def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
+    kind = _KINDS.get(source.form, "login")
+    founds: list[FoundValue] = []
+    if source.form == "text":
+        names = _find_lines(raw)
+    elif source.form == "token":
+        names = ["token"] if is_value("token", decode_file_text(raw)) else []
+    elif source.form == "database":
+        names = [name.decode() for name in _IN_DATABASE.findall(raw)]
+    else:
+        is_script = source.form == "script"
+        founds = list(_read_script(raw)) if is_script else registry.by_name(source.form).read(raw, source.path, {})
+        names = [found.key for found in founds if _is_secret(found, kind)]
+    if names:
+        yield _build_exposure(source, kind, names)
+    settled = [found for found in founds if found.origin is None or found.key in names]  # not "https://u:TOKEN@$HOST"
+    if kind != "login" and (lines := _find_lines(raw, settled)):
+        yield _build_exposure(source, "text", lines)
+
+
+def _is_secret(found: FoundValue, kind: ExposureKind) -> bool:
+    judgement = judge_found_value(found, example=kind == "dotenv")  # POSTGRES_PASSWORD=postgres is no secret
+    if judgement.suspicion is None or has_op_reference(found.value):
+        return False
+    if judgement.stays:  # it is computed, so only a literal part can be secret
+        return judgement.suspicion.reason not in ("name", "random", "the file's format")
+    return kind != "login" or judgement.suspicion.reason != "random"  # tools keep IDs beside their credentials
+
+
+def _read_script(raw: bytes) -> Iterator[FoundValue]:
+    """The literal values of a PowerShell profile, or of fish's universal variables."""
+    text = decode_file_text(raw)
+    for match in (match for pattern in _ASSIGNMENTS for match in pattern.finditer(text)):
+        if not _COMPUTED.match(match["value"]):
+            line = text.count("\n", 0, match.start("value")) + 1
+            yield FoundValue(make_display_key(match["name"]), match["value"].strip("\"'"), line)
+
+
+def _find_lines(raw: bytes, judged_already: Iterable[FoundValue] = (), *, is_strict: bool = False) -> list[str]:
+    """The lines that have a secret outside of these values: in a comment or an alias, for example.
+
+    Args:
+        is_strict: whether a value of no known shape must look generated, because the file is full of other words.
+    """
+    data = decode_file_text(raw).encode()
+    values = [(found.line or 0, found.value.count("\n")) for found in judged_already]
+    covered = {line for first, more in values for line in range(first, first + more + 1)}
+    lines = {
+        data.count(b"\n", 0, hit.begin) + 1
+        for hit in _detect_secrets(data)
+        if hit.revoke or not is_strict or _looks_generated(data[hit.begin : hit.end])
+    }
+    return [f"line {line}" for line in sorted(lines - covered)]
+
+
+def _looks_generated(value: bytes) -> bool:
+    return value.isascii() and classify_value(value.decode()) >= Appearance.DRAWN
+
+
+def _detect_secrets(data: bytes) -> list[Hit]:
+    """What `fw scan --unknown` finds, without what is of no use to a thief."""
+    if (detector := _start_detector()) is not None:
+        with _ENGINE_LOCK:
+            hits = detector.search(data + b"\n", 0, len(data) + 1)
+    else:
+        hits = list(find_possible_secrets(data))
+    harmless = {hit.begin for hit in hits if _is_harmless(data, hit)}
+    return [hit for hit in hits if hit.begin not in harmless]
+
+
+@cache
+def _start_detector() -> SecretDetector | None:
+    try:
+        return SecretDetector()
+    except UnavailableError:  # it is an extra
+        return None
+
+
+def _is_harmless(data: bytes, hit: Hit) -> bool:
+    if (key := inspect_key(data, hit.begin)) is not None:
+        return key.protection != "none"
+    if hit.kind.endswith(_PUBLIC_KINDS):
+        return _SECRET_AFTER_ID.match(data, hit.end) is None
+    if hit.kind == "Google API key" and _FIREBASE.search(data):
+        return True
+    start, value = max(0, hit.begin - 100), data[hit.begin : hit.end].decode(errors="replace")
+    before = _NAME_BEFORE.search(data, start, hit.begin)
+    if before is not None and is_public_name(name := before[1].decode()):
+        return find_suspicion(name, value) is None
+    return hit.revoke is None and _IDENTIFIER_CONTEXT.search(data, start, hit.end) is not None
+
+
+def _build_exposure(source: CredentialFile, kind: ExposureKind, names: Sequence[str]) -> Exposure:
+    what = describe_names(names)
+    if kind == "login":
+        what = f"{source.tool.partition('-')[0]} credentials".removeprefix("other ")
+    elif kind == "text":
+        what = f"secret on {names[0]}" if len(names) == 1 else _describe_lines(names)
+    project = _find_project(os.path.dirname(source.path)) if kind == "dotenv" else None
+    return Exposure(kind, what, (source.path,), tuple(names), source.tool, source.is_in_use, project)
+
+
+def _describe_lines(names: Sequence[str]) -> str:
+    numbers = ", ".join(name.removeprefix("line ") for name in names)
+    return f"secrets on lines {numbers}" if len(numbers) <= 10 else f"secrets on {len(names)} lines"
+
+
+def _find_project(folder: str) -> str:
+    """The root of a folder's repository; without one, the outermost project that contains the folder."""
+    if (top := find_top(folder)) is not None:
+        return top
+    project = folder
+    while folder != os.path.dirname(folder) and not is_home(os.path.realpath(folder)):
+        project = folder if is_project_folder(folder) else project
+        folder = os.path.dirname(folder)
+    return project

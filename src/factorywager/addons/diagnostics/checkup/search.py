@@ -1,0 +1,324 @@
+"""`search_files`: find and read the files that may have credentials.
+
+A system call on a dead mount cannot be interrupted, so a thread makes the calls.  If it gets stuck, it is abandoned
+and another one continues.
+"""
+
+from __future__ import annotations
+
+import glob
+import os
+import stat
+import sys
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Final, NamedTuple, get_args
+
+from ....errors import NotFoundError
+from ....flow.progress import OnProgress, Progress
+from ....model.home import user_home
+from ....project.dotenv.layout import is_within
+from ....system.files.descriptor import IN_CLOUD, describe_skip_reason, is_in_cloud, is_link
+from ....system.files.reading import read_regular_file
+from ....system.repositories import find_worktree_root
+from .clones import GitClone
+from .findings import CheckupGap, Exposure, ExposureKind
+from .locations import SETTINGS_VARIABLES, CredentialFile, list_locations, list_referenced, recognize_file
+from .reading import describe_names, examine_file
+from .scope import MAX_FILE_BYTES, SMALL_FILE_BYTES, FolderScope
+
+_STALL_SECONDS: Final = 5.0
+_DIALOG_SECONDS: Final = 120.0  # for all of macOS's privacy dialogs together
+_SLOW_SECONDS: Final = 0.5  # a call that takes longer in a guarded folder is taken for a dialog
+# macOS blocks the first access to each of these until the user has answered a dialog.
+_GUARDED: Final = ("Desktop", "Documents", "Downloads", "Library/Mobile Documents", "Library/CloudStorage", "/Volumes")
+# Links and other file systems come late, so that a slow one does not hide the rest; unlikely files come last.
+_FIRST, _LATE, _LAST = range(3)
+
+
+class _Task(NamedTuple):
+    path: str
+    run: Callable[[], Iterator[_Task | Exposure | CheckupGap]]
+    rank: int = _FIRST
+
+
+class _ListedFile(NamedTuple):
+    """A file in a listing: its folder's scope, its path without links if that is known, and the most bytes to read."""
+
+    scope: FolderScope = FolderScope()
+    real: str | None = None
+    size: int = MAX_FILE_BYTES
+
+
+class CheckupSearchResult(NamedTuple):
+    """The result of a search.
+
+    Attributes:
+        files: the number of files that were read.
+        covers_home: whether the home directory is one of the paths, or below one.
+    """
+
+    exposures: list[Exposure]
+    gaps: list[CheckupGap]
+    files: int
+    covers_home: bool
+
+
+def search_files(
+    paths: Sequence[str],
+    environment: Mapping[str, str],
+    seconds: float,
+    on_progress: OnProgress,
+    *,
+    may_wait: bool = False,
+) -> CheckupSearchResult:
+    """Search absolute paths for at most ``seconds``; with the home directory, also where the tools' variables point.
+
+    Args:
+        may_wait: whether someone can answer macOS's privacy dialogs; that time is not counted.
+
+    Raises:
+        NotFoundError: one of the paths does not exist.
+    """
+    home = user_home()
+    search = _Search(paths, home)
+    search.queues[_FIRST].extend(_Task(path, partial(search.add_path, path)) for path in paths)
+    for base, source in [] if home is None else list_locations(home, environment):
+        search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
+    for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
+        search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
+    search.finish(seconds, _DIALOG_SECONDS if may_wait else 0, on_progress)
+    return CheckupSearchResult(
+        _merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home
+    )
+
+
+class _Search:
+    def __init__(self, paths: Sequence[str], home: str | None) -> None:
+        self.queues = [deque[_Task]() for _ in (_FIRST, _LATE, _LAST)]
+        self.exposures: list[Exposure] = []
+        self.gaps: list[CheckupGap] = []
+        self.files: set[str] = set()
+        self.covers_home = False
+        self._paths = paths
+        self._home = home
+        self._real_home = home and os.path.realpath(home)
+        self._guarded = [os.path.join(home or os.sep, name) for name in _GUARDED] if sys.platform == "darwin" else []
+        self._folders: set[str] = set()
+        self._lock = threading.Lock()
+        self._worker: threading.Thread | None = None
+        self._current = ("", 0.0)  # the worker's path, and when it began
+        self._failure: BaseException | None = None
+
+    def finish(self, seconds: float, dialog_seconds: float, on_progress: OnProgress) -> None:
+        """Run all tasks, and those that they add."""
+        now = time.monotonic()
+        deadline = now + seconds
+        while True:
+            with self._lock:
+                worker = self._worker
+                if worker is None:
+                    worker = self._worker = threading.Thread(target=self._work, name="checkup", daemon=True)
+                    self._current = (self._paths[0], time.monotonic())
+                    worker.start()
+            worker.join(min(0.1, seconds))
+            if self._failure is not None:
+                raise self._failure
+            if not worker.is_alive():
+                return
+            with self._lock:
+                (path, began), before, now = self._current, now, time.monotonic()
+                is_dialog = now - began > _SLOW_SECONDS and any(is_within(path, each) for each in self._guarded)
+                if is_dialog and dialog_seconds > 0:
+                    dialog_seconds -= now - before
+                    deadline += now - before
+                elif now > deadline:
+                    self._worker = None
+                    left = sum(map(len, self.queues))
+                    why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
+                    self.gaps.append(CheckupGap(path, why))
+                    return
+                elif now - began > _STALL_SECONDS:
+                    self._worker = None
+                    advice = "; if macOS asks for access, allow it and run `fw checkup` again" if is_dialog else ""
+                    self.gaps.append(CheckupGap(path, f"no response in {now - began:.0f} s{advice}"))
+            what = "waiting: answer macOS's dialog if there is one" if is_dialog else "checking folders"
+            on_progress(Progress(what, len(self._folders)))
+
+    def _work(self) -> None:
+        results: list[_Task | Exposure | CheckupGap] = []
+        while True:
+            with self._lock:
+                if self._worker is not threading.current_thread():
+                    return
+                for result in results:
+                    if isinstance(result, _Task):
+                        self.queues[result.rank].append(result)
+                    elif isinstance(result, CheckupGap):
+                        self.gaps.append(result)
+                    else:
+                        self.exposures.append(result)
+                if not any(self.queues):
+                    return
+                task = next(filter(None, self.queues)).popleft()
+                self._current = (task.path, time.monotonic())
+            results = []
+            try:
+                results.extend(task.run())
+            except (FileNotFoundError, NotADirectoryError):
+                continue
+            except OSError as error:
+                results.append(CheckupGap(task.path, describe_skip_reason(error)))
+            except BaseException as error:  # noqa: BLE001 - `finish` raises it
+                self._failure = error
+                return
+
+    def add_path(self, path: str) -> Iterator[_Task]:
+        """Check a path that the user has specified; it is searched after the known locations."""
+        try:
+            real = os.path.realpath(path, strict=True)
+        except (FileNotFoundError, NotADirectoryError):  # the argument is not repeated: it could be a secret
+            which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
+            raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
+        self.covers_home |= self._real_home is not None and is_within(self._real_home, real)
+        yield _Task(path, partial(self._start, path), rank=_LATE)
+
+    def expand(self, base: str, pattern: CredentialFile) -> Iterator[_Task]:
+        """Read the files at a known location."""
+        for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
+            yield from self._select(pattern._replace(path=os.path.normpath(os.path.join(base, name))))
+
+    def _select(self, source: CredentialFile, size: int = MAX_FILE_BYTES) -> Iterator[_Task]:
+        if self.covers_home or any(is_within(source.path, path) for path in self._paths):
+            yield _Task(source.path, partial(self._read, source, _ListedFile(size=size)))
+
+    def add_settings(self, path: str) -> Iterator[_Task]:
+        """Search where a tool's variable points, after the home directory."""
+        if self.covers_home:
+            yield _Task(path, partial(self._start, path, FolderScope(place=".config", levels=5, depth=1)), rank=_LATE)
+
+    def _start(self, path: str, settings: FolderScope | None = None) -> Iterator[_Task | CheckupGap]:
+        status, real = os.stat(path), os.path.realpath(path)
+        if stat.S_ISDIR(status.st_mode):
+            top = find_worktree_root(real)
+            scope = settings or FolderScope(is_project=top is not None, clone=GitClone(top) if top else None)
+            yield from self._list(path, real, status.st_dev, scope)
+        elif stat.S_ISREG(status.st_mode):
+            source = recognize_file(*os.path.split(path)) or CredentialFile(path, "other", "unknown", is_in_use=False)
+            yield _Task(path, partial(self._read, source))
+        elif settings is None:
+            yield CheckupGap(path, "not a regular file")
+
+    def _list(self, folder: str, real: str, device: int, outer: FolderScope) -> Iterator[_Task | CheckupGap]:
+        if real in self._folders:
+            return
+        if (status := os.stat(folder)).st_dev != device:
+            yield _Task(folder, partial(self._list, folder, real, status.st_dev, outer), rank=_LATE)
+            return
+        self._folders.add(real)
+        if sys.platform == "darwin" and is_in_cloud(status):  # on Windows, such a folder may have local files
+            yield CheckupGap(folder, IN_CLOUD)
+            return
+        with os.scandir(folder) as listing:
+            entries = {entry.name: entry for entry in listing}
+        scope = (FolderScope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
+        if scope is None:
+            return
+        for name, entry in entries.items():
+            path, place, is_linked = entry.path, os.path.join(real, name), is_link(entry)
+            if is_linked and _is_system_link(entry):
+                continue
+            if not is_linked and entry.is_dir():
+                if name == ".git":
+                    config = os.path.join(path, "config")
+                    yield _Task(
+                        config, partial(self._read, CredentialFile(config, "git-config", "text", is_in_use=False))
+                    )
+                elif (inner := scope.enter_folder(name)) is not None:
+                    yield _Task(path, partial(self._list, path, place, device, inner))
+                continue
+            if is_linked and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
+                yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
+            found, rank = _ListedFile(scope, None if is_linked else place), _LATE if is_linked else _FIRST
+            if (source := recognize_file(folder, name)) is None:
+                source = CredentialFile(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
+                found = found._replace(size=scope.limit_size(name, len(entries)))
+                rank = _LATE if found.size > SMALL_FILE_BYTES else _LAST
+            if found.size:
+                yield _Task(path, partial(self._read, source, found), rank=rank)
+
+    def _follow(self, link: str, parent: str, scope: FolderScope) -> Iterator[_Task | CheckupGap]:
+        """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
+        real = os.path.realpath(link)
+        if os.path.isdir(real) and not is_within(parent, real):
+            yield from self._list(link, real, os.stat(real).st_dev, scope)
+
+    def _read(
+        self, source: CredentialFile, found: _ListedFile | None = None
+    ) -> Iterator[_Task | Exposure | CheckupGap]:
+        scope, real, size = found or _ListedFile()
+        is_expected = (
+            size == MAX_FILE_BYTES
+        )  # to have credentials; any other file that cannot be read or parsed is no gap
+        try:
+            status = os.stat(source.path)
+            real = real or os.path.realpath(source.path)
+            # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
+            if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
+                return
+            if is_in_cloud(status) or status.st_size > MAX_FILE_BYTES:
+                if size > SMALL_FILE_BYTES:  # its name suggests credentials
+                    yield CheckupGap(
+                        source.path, IN_CLOUD if is_in_cloud(status) else f"larger than {MAX_FILE_BYTES >> 20} MB"
+                    )
+                return
+            raw, clone = read_regular_file(real, MAX_FILE_BYTES), scope.clone
+        except OSError as error:  # only opening shows that Windows has locked a file, such as ntuser.dat.LOG1
+            if is_expected or (os.access(source.path, os.R_OK) and not isinstance(error, PermissionError)):
+                raise
+            return
+        if clone is not None and (scope.is_sample or clone.is_foreign) and clone.is_committed(real, raw):
+            return
+        self.files.add(real)
+        for row in examine_file(source, raw):
+            if isinstance(row, Exposure):
+                yield row._replace(is_committed=clone is not None and clone.is_committed(real, raw))
+            elif is_expected:
+                yield row
+        for other in [] if self._home is None else list_referenced(source, raw, os.path.normpath(self._home)):
+            if other.form not in ("shell", "fish"):
+                yield from self._select(other)
+            elif not self._is_installed(other.path):
+                yield from self._select(other, SMALL_FILE_BYTES)
+
+    def _is_installed(self, script: str) -> bool:
+        """Whether a sourced script belongs to someone else's clone, as nvm's does."""
+        top = find_worktree_root(os.path.dirname(script))
+        if top is None or not os.path.isfile(script):
+            return False
+        clone = GitClone(top)
+        return clone.is_foreign and clone.is_committed(script, read_regular_file(script, MAX_FILE_BYTES))
+
+
+def _is_system_link(link: os.DirEntry[str]) -> bool:
+    """Whether it is one of Windows' junctions for old programs, such as ``My Documents``, which nobody may list."""
+    if sys.platform != "win32":
+        return False
+    return bool(link.stat(follow_symlinks=False).st_file_attributes & stat.FILE_ATTRIBUTE_SYSTEM)
+
+
+def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
+    """Sort the rows, and make one of each project's dotenv files."""
+    rows: dict[object, Exposure] = {}
+    for each in sorted(exposures, key=lambda each: (get_args(ExposureKind).index(each.kind), each.files)):
+        key = each.project if each.kind == "dotenv" and each.is_in_use else each
+        if (first := rows.get(key)) is not None:
+            names = (*first.names, *each.names)
+            merged = first._replace(files=(*first.files, *each.files), names=names, what=describe_names(names))
+            rows[key] = merged._replace(is_committed=first.is_committed or each.is_committed)
+        else:
+            rows[key] = each
+    return list(rows.values())

@@ -1,0 +1,147 @@
+"""Show what a malicious package could read, and how to fix it.
+
+Lists the plaintext credentials in your projects, tools' settings, shell profiles and histories, and other small files,
+SSH keys without a passphrase, secrets in the environment, and stored secrets that are not protected. Each row has the
+command that fixes it, or the manual steps. It changes nothing, never prompts and never prints a value. It skips most
+source code, dependencies, caches, and files that are committed in other people's repositories.
+
+With a PATH that does not contain your home directory, only the files in PATH are checked. The search stops after
+`--timeout` seconds.
+
+Exits with 20 if it found plaintext credentials, or with 21 if it found none but could not check everything. Unprotected
+secrets in the store do not affect the exit status.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ....cli.options import CommonOptions, remaining
+from ....cli.output import BOLD, adapt_program_name, colorize, escape_text
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ....cli.terminal.progress import make_scan_progress
+from ....cli.terminal.width import display_width, terminal_width, wrap_lines
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model.home import user_home
+from ....model.plurals import format_count
+from ....model.ref import describe_store
+from ....model.settings import has_display
+from ..checkup.advice import MANUAL_PREFIX, list_fixes
+from ..checkup.findings import CheckupGap, Exposure, ExposureFix, shorten_path
+from ..checkup.reading import examine_environment
+from ..checkup.scope import NOT_SEARCHED
+from ..checkup.search import search_files
+from ..checkup.store import examine_store
+
+if TYPE_CHECKING:
+    from ....model import Ref
+    from .documents import Checkup
+
+_MAX_GAPS: Final = 10
+
+
+class Options(CommonOptions):
+    paths: tuple[str, ...] = remaining("PATH", "directories or files to check (default: your home directory)")
+
+
+def run(session: Session, options: Options) -> Result[Checkup]:
+    paths = _resolve_paths(options.paths)
+    with make_scan_progress(session.output) as progress:
+        may_wait = session.interactive and has_display()
+        exposures, gaps, files, covers_home = search_files(
+            paths, os.environ, options.timeout, progress, may_wait=may_wait
+        )
+    store = ""
+    protected: set[Ref] = set()
+    if covers_home:
+        exposures += examine_environment(os.environ)
+        session.disable_prompts()
+        try:
+            with session.output.showing_warnings(mark=False, fallback=""):
+                unprotected, protected = session.run(examine_store(session.operations))
+            exposures += unprotected
+        except FactoryWagerError as error:
+            gaps.append(CheckupGap(describe_store(session.store), error.message))
+        store = describe_store(session.store)
+    places = {"environment": "environment", "store": store}
+    session.output.progress("checking that each fix would work")
+    try:
+        fixes = list_fixes(exposures, session.store_option, protected)
+    finally:
+        session.output.progress(None)
+    rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
+    plaintext = sum(each.kind != "store" for each in exposures)
+    notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MAX_GAPS]]
+    if len(gaps) > _MAX_GAPS:
+        notes.append(f"Not checked: {len(gaps) - _MAX_GAPS:,} more (see --json)")
+    notes.append(f"Not searched: {', '.join(NOT_SEARCHED)}. For those, run `fw scan --unknown PATH`.")
+    return Result(
+        lambda: {
+            "paths": paths,
+            "files_checked": files,
+            "findings": [
+                {
+                    "kind": each.kind,
+                    "where": where[0],
+                    "files": list(each.files),
+                    "tool": each.tool,
+                    "what": each.what,
+                    "names": list(each.names),
+                    "command": fix.command and adapt_program_name(fix.command),
+                    "steps": [adapt_program_name(step.replace("NAME", fix.variable or "NAME")) for step in fix.steps],
+                }
+                for where, each, fix in rows
+            ],
+            "unchecked": [{"where": gap.where, "why": gap.why} for gap in gaps],
+            "not_searched": list(NOT_SEARCHED),
+        },
+        answer=_summarize(plaintext, files, is_complete=not gaps),
+        text="\n".join(_format_table(rows)) if rows else None,
+        note=notes,
+        status=EXIT_FOUND if plaintext else EXIT_UNSEARCHED if gaps else 0,
+    )
+
+
+def _resolve_paths(given: Sequence[str]) -> list[str]:
+    paths = given or list(filter(None, [user_home()]))
+    if not paths:
+        raise ArgumentValueError("the current user has no home directory", hint="run `fw checkup PATH`")
+    return list(dict.fromkeys(map(os.path.abspath, paths)))
+
+
+def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
+    checked = format_count(files, "file")
+    if findings:
+        return f"Found plaintext credentials in {format_count(findings, 'place')} ({checked} checked)."
+    return f"Found no plaintext credentials in the {checked} checked{'' if is_complete else '; some could not be'}."
+
+
+def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -> Iterator[str]:
+    """The table, and below it each manual step once.  A cell that does not fit starts a new line, and is not broken."""
+    room, notes = terminal_width(), dict[str, int]()
+    cells = [(["WHERE"], "WHAT", ["FIX"])]
+    for where, each, fix in rows:
+        numbers = [str(notes.setdefault(step.removeprefix(MANUAL_PREFIX), len(notes) + 1)) for step in fix.steps]
+        fixes = [escape_text(adapt_program_name(fix.command))] if fix.command else []
+        if numbers:  # as a comment, so that nobody takes it for a part of the command
+            variable = f" (NAME is {fix.variable})" if fix.variable else ""
+            fixes.append(f"# {'then ' if fixes else ''}see note {' and '.join(numbers)}{variable}")
+        cells.append(([escape_text(shorten_path(path)) for path in where], escape_text(each.what), fixes))
+    first = 2 + max(size for where, _, _ in cells for path in where if (size := display_width(path)) <= room * 9 // 20)
+    second = first + 2 + max(size for _, what, _ in cells if (size := display_width(what)) <= room * 3 // 10)
+    for number, (where, what, fixes) in enumerate(cells):
+        lines = list(where)
+        for column, text in ((first, what), *((second, fix) for fix in fixes)):
+            start = next((each for each in (column, first) if each + display_width(text) <= room), 4)
+            if display_width(lines[-1]) + 2 > start:
+                lines.append("")
+            lines[-1] += " " * (start - display_width(lines[-1])) + text
+        yield from (colorize(line, BOLD) if number == 0 else line for line in lines)
+    if notes:
+        yield ""
+    for step, number in notes.items():
+        yield from wrap_lines(f"{number}. {escape_text(adapt_program_name(step))}", room, len(f"{number}. "))

@@ -1,0 +1,109 @@
+"""Diagnose problems with your setup and suggest fixes.
+
+Checks the system and every store. The current store is tested by writing, reading and deleting a temporary secret.
+Use `--all` to also see the checks that passed, your settings, and which store `auto` selects.
+
+Exits with 0 if the current store works, with the status of its error if it does not, or with 14 if stored data is
+damaged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, flag
+from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, colorize, escape_text, fit_line, rewrite_as_options
+from ....cli.results import Result
+from ....cli.secrets.naming import list_duplicate_spellings
+from ....cli.session import Session
+from ....errors import CorruptError, FactoryWagerError
+from ....model.ref import describe_store
+from ....stores.abilities import Diagnosis
+from ...scan.hook import find_hook_warnings
+from .. import doctor
+
+if TYPE_CHECKING:
+    from .documents import Examination
+
+_COLOURS = {"ok": GREEN, "note": YELLOW, "problem": RED}
+
+# Sections and checks keep their names in the JSON document; people see these.
+_TITLES = {
+    "surroundings": "environment",
+    "providers": "available stores",
+    "auto": "automatic store selection",
+    doctor.ROUND_TRIP: "read/write test",
+    "offline": "offline cache",
+    "records": "internal records",
+    "helpers": "credential helpers",
+}
+_CHECKS = {"ready": "daemon", "surroundings": "environment", "choice": "selected", "copy": "cache"}
+
+
+class Options(DryRunOptions):
+    all: bool = flag("--all", help="also show the checks that passed")
+
+
+def run(session: Session, options: Options) -> Result[Examination]:
+    with session.output.showing_warnings(mark=False, fallback=""):  # the report says why the vault is used
+        report = session.run(doctor.examine(session.operations, session.settings, session.providers))
+    with suppress(FactoryWagerError):  # the report says why a store cannot be listed
+        for used, other, command in list_duplicate_spellings(session) if report.failure is None else ():
+            detail = f"{used.service} has both {used.name} and {other.name}; `fw run` uses {used.name}"
+            report.sections.setdefault("project", []).append(
+                Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
+            )
+    for detail, hint in session.run(find_hook_warnings()):
+        report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
+    status = CorruptError.exit_status if report.damaged else 0
+    if report.failure is not None:
+        status = report.failure.exit_status
+    sections = report.sections if options.all else doctor.select_concerns(report)
+    lines = [line for title, findings in sections.items() if findings for line in _format_section(title, findings)]
+    return Result(
+        lambda: {
+            "store": session.store,
+            "works": report.failure is None,
+            "exit_status": status,
+            "settings": [
+                {"name": each.name, "variable": each.variable, "value": each.value, "origin": each.origin}
+                for each in report.settings
+            ],
+            "sections": {
+                title: [
+                    {"state": found.state, "what": found.what, "detail": found.detail, "hint": found.hint}
+                    for found in findings
+                ]
+                for title, findings in report.sections.items()
+            },
+        },
+        answer=f"The {describe_store(session.store).removeprefix('the ')} {_describe_state(report)}.",
+        text="\n".join(lines) if lines else None,
+        note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
+        status=status,
+    )
+
+
+def _describe_state(report: doctor.DoctorReport) -> str:
+    if report.failure is not None:
+        return "is not working"
+    return "works, but some stored data is damaged" if report.damaged else "works"
+
+
+def _format_section(title: str, findings: Sequence[Diagnosis]) -> list[str]:
+    lines = [colorize(_TITLES.get(title, title), BOLD)]
+    if title != "settings":
+        findings = [each._replace(what=_CHECKS.get(each.what, each.what)) for each in findings]
+    width = max((len(finding.what) for finding in findings), default=0)
+    below = width + 13 if width < 28 else 11  # where a narrow terminal shows what does not fit
+    for finding in findings:
+        begin = f"  {finding.state:<7}  "
+        line = fit_line(
+            begin + escape_text(f"{finding.what:<{width}}  {rewrite_as_options(finding.detail)}"), below, STDOUT
+        )
+        lines.append(f"  {colorize(begin.strip(), _COLOURS[finding.state])}{line.removeprefix(begin.rstrip())}")
+        if finding.hint:
+            lines.append(fit_line(" " * (width + 13) + escape_text(rewrite_as_options(finding.hint)), below, STDOUT))
+    return lines

@@ -1,0 +1,99 @@
+"""Show the secrets that need attention.
+
+A secret needs attention if it is due for rotation, has leaked, differs from the team file, was used in a request that
+the broker blocked, or is unused. It is due when it expires within two weeks or has reached the rotation date set in
+factorywager.toml. Unused secrets are only detected while the audit log is on (`fw audit on`).
+
+In a project, it covers every profile, app and source, such as the team file, and names the missing variables. It also
+gives the warnings of `fw check` about imported dotenv files. Pass one or more PATHs to also scan them for plaintext
+copies. Exits with 21 if a source could not be read, or part of a PATH could not be scanned.
+
+It warns when a backup timer has saved nothing for three days.
+
+`--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
+that have no expiry or rotation date.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ....cli.options import DryRunOptions, ReadingOptions, flag, option, parse_output_path, remaining
+from ....cli.output import escape_text
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....cli.statuses import EXIT_UNSEARCHED
+from ....cli.times import format_iso, parse_duration_option
+from ...scan.document import coverage, describe_gaps
+from ..attention import AttentionReason
+from ..overview.current import DEFAULT_UNUSED_SECONDS, create_overview_builder
+from ..overview.summary import LABELS, format_summary, list_notes, list_unchecked
+
+if TYPE_CHECKING:
+    from ..overview.overview import Overview
+    from .documents import StatusReport
+
+_MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
+
+
+class Options(DryRunOptions, ReadingOptions):
+    paths: tuple[str, ...] = remaining("PATH", "files or directories to scan for plaintext copies")
+    all: bool = flag("--all", help="include the secrets of all services")
+    verbose: bool = flag("--verbose", help="explain what was not checked, and how to check it")
+    unused: int = option(
+        "--unused",
+        "DURATION",
+        "report secrets that have not been read for this long (default: 90d)",
+        read=parse_duration_option,
+        default=DEFAULT_UNUSED_SECONDS,
+    )
+    html: str | None = option(
+        "--html", "FILE", "also write an HTML report, without values, to FILE", read=parse_output_path
+    )
+
+
+def run(session: Session, options: Options) -> Result[StatusReport]:
+    found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
+    overview = session.run(found.build())
+    needy, report = overview.needing_attention, overview.report
+    for warning in overview.warnings:
+        session.output.warning(warning)
+    gaps = [] if report is None else describe_gaps(coverage(report))
+    scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []
+    written = []
+    if options.html is not None:
+        from ..overview.page import check_page_path, render_html, write_page
+
+        page = render_html(overview, escape_text)
+        session.run(check_page_path(options.html) if options.dry_run else write_page(options.html, page))
+        written = [f"{options.tense('wrote', 'write').capitalize()} {options.html}"]
+    elif options.dry_run:
+        written = ["Nothing would change: this command is read-only."]
+    return Result(
+        lambda: {
+            "store": overview.store,
+            "entries": len(overview.entries),
+            "found": [
+                {"why": each.why.value, "service": each.ref.service, "name": each.ref.name, "detail": each.detail}
+                for each in overview.findings
+            ],
+            "missing": list(overview.missing),
+            "warnings": list(overview.warnings),
+            "unknown": list_unchecked(overview),
+            "backup": format_iso(overview.saved),
+        },
+        answer=format_summary(overview),
+        table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if needy else None,
+        note=[*scanned, *list_notes(overview, verbose=options.verbose), *written],
+        status=EXIT_UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
+    )
+
+
+def _build_rows(overview: Overview) -> list[tuple[str, str, str]]:
+    rows = []
+    for why in AttentionReason:
+        these = [each for each in overview.needing_attention if each.why is why]
+        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in these[:_MAX_ROWS]]
+        if len(these) > _MAX_ROWS:
+            rows.append((f"and {len(these) - _MAX_ROWS} more", LABELS[why], "use --json to see all"))
+    return rows

@@ -1,0 +1,413 @@
+"""The checks of `fw doctor`: the system, each store, the default store, and a read/write test."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import sys
+import time
+import warnings
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
+
+from ...detection.login import strip_login
+from ...errors import FactoryWagerError, FallbackWarning, PlatformError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.home import default_home
+from ...model.locked import LockedBuffer
+from ...model.operation import Verb
+from ...model.ref import DOCTOR
+from ...model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe_origin
+from ...model.shell import chain_commands, quote_argument
+from ...model.suggestions import suggest_name
+from ...operations import Operations
+from ...stores.abilities import Diagnoses, Diagnosis
+from ...stores.default_store import VAULT, format_default_command, is_remembered
+from ...stores.host_environment import detect_host_environments
+from ...stores.provider import AUTO, is_native, is_supported
+from ...stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
+from ...stores.store import Store, Terms
+from .powershell import check_powershell
+
+if TYPE_CHECKING:
+    from ...middleware.offline import OfflineMiddleware
+
+
+ROUND_TRIP: Final = "round trip"  # the section about the chosen store
+
+
+class SettingOrigin(NamedTuple):
+    """A setting's value, or ``(set)`` for one that may be confidential, and where it comes from."""
+
+    name: str
+    variable: str
+    value: str | None
+    origin: Origin
+
+
+class DoctorReport(NamedTuple):
+    """The findings, section by section, and the failure of the chosen store, if it does not work."""
+
+    sections: dict[str, list[Diagnosis]]
+    failure: FactoryWagerError | None
+    settings: list[SettingOrigin]
+
+    @property
+    def damaged(self) -> bool:
+        """Whether something that was stored cannot be read."""
+        return any(each.damaged for found in self.sections.values() for each in found)
+
+
+def examine(
+    operations: Operations, settings: Settings | None = None, registry: Registry = PROVIDERS
+) -> Flow[DoctorReport]:
+    """Look at everything.  Writes nothing but the throw-away entry of the round trip, which it deletes again; a
+    `DryRunOperations` checks only whether the store would take it."""
+    settings = Settings.current() if settings is None else settings
+    sections = {
+        "system": _check_system(operations),
+        "surroundings": _check_environment(),
+        "settings": _check_settings(settings),
+    }
+    sections["providers"] = _check_providers(registry)
+    for name in registry.names():
+        sections.update((yield from _examine_store(name, settings, registry, operations)))
+    sections["auto"] = [(yield from _check_auto_selection(settings, registry, operations.terms()))]
+    began = time.perf_counter()
+    failure = yield from _check_round_trip(operations)
+    took = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
+    if operations.caller.rehearsing:
+        took = "would accept a test secret"
+    name = operations.name
+    if name == FORWARDED:
+        took = "connected; forwarded secrets are read-only"
+    sections[ROUND_TRIP] = [
+        Diagnosis("ok", name, took) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
+    ]
+    if failure is None:
+        sections["auto"] += yield from _check_other_stores(operations, settings, registry)
+    if operations.offline is not None:
+        sections["offline"] = yield from _check_offline_cache(operations, operations.offline)
+    from ...cli.vault import repairing
+    from . import file_checks
+
+    sections["records"] = yield from repairing.examine(operations, settings, registry)
+    sections["files"] = yield from file_checks.examine(operations, settings, registry)
+    if failure is None:
+        sections["migrations"] = yield from _check_migrations(operations)
+    sections["helpers"] = [*(yield from _check_integrations()), *_check_helpers()]
+    return DoctorReport(sections, failure, list_setting_origins(settings))
+
+
+def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
+    """The findings that are not in order, each once; first those that keep the chosen store from working."""
+    made: dict[str, list[Diagnosis]] = {}
+    seen = set()
+    for title in sorted(found.sections, key=lambda title: title != ROUND_TRIP):
+        for each in found.sections[title]:
+            if each.state != "ok" and (each.detail, each.hint) not in seen:
+                seen.add((each.detail, each.hint))
+                made.setdefault(title, []).append(each)
+    return made
+
+
+def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> Flow[list[Diagnosis]]:
+    """The copy that serves when the chosen store cannot be reached."""
+    from datetime import UTC, datetime
+
+    terms = operations.terms()
+    try:
+        copy = offline.copy((yield from operations.serving(terms)), terms)
+        if copy is None:
+            return [Diagnosis("ok", "copy", f"not used, because the {operations.name} store has no server address")]
+        entries, latest = yield from copy.read_stats(terms)
+    except FactoryWagerError as error:
+        return [Diagnosis("problem", "copy", error.message, error.hint)]
+    if not entries:
+        return [Diagnosis("ok", "copy", "empty; no secrets have been read yet")]
+    read = f"{entries} cached, last updated {datetime.fromtimestamp(latest, UTC):%Y-%m-%d %H:%M} UTC"
+    return [
+        Diagnosis(
+            "ok", "copy", f"{read}; each secret is usable for {offline.seconds:g} s; encrypted in {copy.directory}"
+        )
+    ]
+
+
+def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
+    """The migrations; an interrupted one may have left values in the clear beside its files."""
+    from ...migration.leftover_drafts import list_remaining_drafts
+    from ...migration.migrations import Migrator
+
+    migrations = Migrator(operations, lambda _: operations, 0)
+    try:
+        journals = yield from migrations.list_journals()
+    except FactoryWagerError as error:
+        return [Diagnosis("problem", "records", error.message, error.hint)]
+    finally:
+        migrations.close()
+    found: list[Diagnosis] = []
+    for journal in journals:
+        if not journal.unfinished:
+            continue
+        files = ", ".join(file.path or file.title for file in journal.items)
+        left = list_remaining_drafts(journal)
+        beside = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
+        short = journal.identity[-8:]
+        hint = f"run `fw migrate --resume --run {short}` to finish it, or `fw migrate --undo --run {short}` to undo it"
+        found.append(Diagnosis("problem", short, f"a migration of {files} was interrupted{beside}", hint))
+    done = len(journals) - len(found)
+    return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
+
+
+def _check_integrations() -> Flow[list[Diagnosis]]:
+    """The tools whose files name a program of ours, and whether they can start it."""
+    from ..integrations.setup.states import list_integration_states
+
+    try:
+        found = [each for each in list_integration_states() if each.integrated]
+    except FactoryWagerError as error:
+        return [Diagnosis("problem", "integrations", error.message, error.hint)]
+    diagnoses = []
+    for each in found:
+        diagnoses += yield from _check_integration(each.tool, each.path, startable=each.startable)
+    return diagnoses
+
+
+def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
+    from ..integrations.setup.states import find_integration_problems
+
+    if not startable:
+        hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
+        return [Diagnosis("problem", tool, f"{path} refers to a credential helper that is not on PATH", hint)]
+    try:
+        found = yield from find_integration_problems(tool)
+    except FactoryWagerError as error:
+        return [Diagnosis("problem", tool, error.message, error.hint)]
+    return [Diagnosis("note", tool, *each) for each in found] or [
+        Diagnosis("ok", tool, "gets its credentials from the store")
+    ]
+
+
+def _check_helpers() -> list[Diagnosis]:
+    """The last failures of helpers, which most tools report as something else."""
+    from datetime import UTC, datetime
+
+    from ..integrations.helpers.failures import read_recent_failures
+
+    return [
+        Diagnosis(
+            "note",
+            f"{each.tool} {each.place}".strip(),
+            f"the credential helper failed on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC with "
+            f"{each.code}",
+            "look up the error code in docs/reference/errors.md",
+        )
+        for each in read_recent_failures(5)
+    ] or [Diagnosis("ok", "helpers", "no recent failures")]
+
+
+def _check_providers(registry: Registry) -> list[Diagnosis]:
+    """The stores that can be chosen here, and where each comes from."""
+    found = [
+        Diagnosis("ok", each.name, f"{each.summary} (built in)") for each in registry.built_in() if is_supported(each)
+    ]
+    found += [
+        Diagnosis("ok", name, f"{each.summary} (stores.toml)")
+        for name, each in registry.list_command_providers().items()
+    ]
+    for each in registry.installed():
+        if each.shadowed:
+            text = f"ignored: the provider from {each.package} has the same name as a built-in store"
+            found.append(Diagnosis("note", each.name, text, f"update or uninstall {each.package}"))
+            continue
+        try:
+            found.append(Diagnosis("ok", each.name, f"{registry.provider(each.name).summary} ({each.package})"))
+        except FactoryWagerError as error:
+            found.append(Diagnosis("problem", each.name, error.message, error.hint))
+    return found
+
+
+def _examine_store(
+    name: str, settings: Settings, registry: Registry, operations: Operations
+) -> Flow[dict[str, list[Diagnosis]]]:
+    """The section about one store; none for another platform's, or one that cannot examine itself."""
+
+    def examined(store: Store, terms: Terms) -> Flow[list[Diagnosis]]:
+        return cast("Diagnoses", store).examine(terms)
+
+    if name == AUTO:
+        return {}
+    try:
+        provider = registry.provider(name)
+    except FactoryWagerError:
+        return {}  # `_check_providers` reports it
+    if not is_supported(provider):
+        return {}
+    try:
+        store = open_provider(provider, settings)
+    except FactoryWagerError as error:
+        return {name: [Diagnosis("problem", "provider", error.message, error.hint)]}
+    try:
+        if not isinstance(store, Diagnoses):
+            return {}
+        findings = yield from operations.on(store).administer(Verb.EXAMINE, examined)
+        if is_native(name) and name != operations.name and not _has_desktop():
+            findings = [_mark_unneeded(each) if each.state == "problem" else each for each in findings]
+        return {name: findings} if findings else {}
+    finally:
+        store.close()
+
+
+def _has_desktop() -> bool:
+    """Whether a keyring can be expected; macOS and Windows always have one."""
+    marks = ("DISPLAY", "WAYLAND_DISPLAY", "XDG_CURRENT_DESKTOP")
+    return sys.platform != "linux" or any(os.environ.get(name) for name in marks)
+
+
+def _mark_unneeded(found: Diagnosis) -> Diagnosis:
+    """A problem of a store that a machine without a desktop does not have and does not need."""
+    return found._replace(state="ok", detail=f"{found.detail} (not needed without a desktop session)")
+
+
+def list_setting_origins(settings: Settings) -> list[SettingOrigin]:
+    """Every setting with its value and where that comes from."""
+    made = []
+    for setting in SETTINGS:
+        text, origin = settings.find(setting)
+        value = text if text is None else strip_login(text) if setting.public else "(set)"
+        made.append(SettingOrigin(setting.name, setting.variable, value, origin))
+    return made
+
+
+def _check_system(operations: Operations) -> list[Diagnosis]:
+    import platform
+
+    probe = LockedBuffer(1)
+    locked = probe.locked
+    probe.wipe()
+    return [
+        Diagnosis("ok", "platform", f"{platform.system()} {platform.release()} ({platform.machine()})"),
+        Diagnosis("ok", "python", f"{platform.python_version()} at {sys.executable}"),
+        Diagnosis("ok", "locked memory", "secrets are kept out of swap and core dumps")
+        if locked
+        else Diagnosis(
+            "note",
+            "locked memory",
+            "not available, so secrets may be written to swap",
+            None if os.name == "nt" else "raise the limit with `ulimit -l`",
+        ),
+        Diagnosis("ok", "prompts", "enabled")
+        if operations.interactive
+        else Diagnosis("ok", "prompts", "disabled (no terminal or display, or turned off)"),
+        _check_daemon(),
+        *check_powershell(),
+    ]
+
+
+def _check_daemon() -> Diagnosis:
+    """Whether the daemon listens in this session; a killed one leaves its socket behind."""
+    import socket
+
+    with suppress(KeyError, OSError):
+        for entry in list(os.scandir(f"{os.environ['XDG_RUNTIME_DIR']}/factorywager")):
+            if sys.platform == "linux" and entry.name.startswith("ready-"):
+                with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
+                    if probe.connect_ex(entry.path) == 0:
+                        return Diagnosis("ok", "ready", "the daemon is running")
+    return Diagnosis("ok", "ready", "the daemon is not running, so each command starts Python")
+
+
+def _check_environment() -> list[Diagnosis]:
+    return [
+        Diagnosis("ok" if place.advice is None else "note", place.name, f"detected from {place.mark}", place.advice)
+        for place in detect_host_environments()
+    ] or [Diagnosis("ok", "surroundings", "no container, WSL, SSH session or CI detected")]
+
+
+def _check_settings(settings: Settings) -> list[Diagnosis]:
+    found = []
+    for setting, row in zip(SETTINGS, list_setting_origins(settings), strict=True):
+        origin = describe_origin(setting, row.origin)
+        found.append(Diagnosis("ok", setting.name, f"{row.value or 'not set'} ({origin})"))
+    return found + [_diagnose_unknown(name) for name in settings.unknown()]
+
+
+def _diagnose_unknown(variable: str) -> Diagnosis:
+    near = suggest_name(variable.removeprefix(PREFIX), (each.variable.removeprefix(PREFIX) for each in SETTINGS))
+    hint = f"did you mean {PREFIX}{near}?" if near else "check the spelling against docs/reference/environment.md"
+    return Diagnosis("note", variable, "unknown environment variable; it is ignored", hint)
+
+
+def _check_auto_selection(settings: Settings, registry: Registry, terms: Terms) -> Flow[Diagnosis]:
+    default = registry.open_default(settings)
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", FallbackWarning)  # this finding reports it
+            store = yield from default.choose(terms)
+        return Diagnosis("ok", "choice", f"{store.name}: {default.reason}")
+    except FactoryWagerError as error:
+        return Diagnosis("problem", "choice", error.message, error.hint)
+    finally:
+        default.close()
+
+
+def _check_other_stores(operations: Operations, settings: Settings, registry: Registry) -> Flow[list[Diagnosis]]:
+    """Report secrets that are spread over the keyring and the vault, with the command that brings them together."""
+
+    def list_names(name: str) -> Flow[set[tuple[str, str]] | None]:
+        with closing(operations.on(open_provider(registry.provider(name), settings))) as other:
+            other.interactive = False
+            with suppress(FactoryWagerError):  # its own section says why
+                return {(info.service, info.name) for info in (yield from other.list())}
+        return None
+
+    try:
+        others, is_stable = list_other_local_stores(operations.name), is_remembered(settings)
+    except FactoryWagerError:  # `_check_auto_selection` reports it
+        return []
+    if not others or (settings.named_store is not None and is_stable):
+        return []
+    (keyring,) = {operations.name, *others} - {VAULT}
+    in_vault = yield from list_names(VAULT)
+    if is_stable and in_vault:
+        in_vault -= (yield from list_names(keyring)) or set()
+    if in_vault == set() or (is_stable and in_vault is None):
+        return []
+    detail = "you have secrets in both the keyring and the vault; " + (
+        "commands read the vault only if you name it"
+        if is_stable
+        else "commands that cannot reach the keyring use the vault"
+    )
+    backup = quote_argument(os.path.join(default_home(settings), "merge.age"))
+    steps = (
+        f"fw vault backup --store vault --force {backup}",
+        f"fw vault restore --store {keyring} {backup}",
+        format_default_command(keyring, settings),
+    )
+    hint = f"to copy the vault's secrets to the keyring and always use that, run `{chain_commands(*steps)}`"
+    return [Diagnosis("note", "two stores", detail, hint)]
+
+
+def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
+    ref = Ref(DOCTOR, f"round-trip-{secrets.token_hex(8)}")
+    value = Secret(secrets.token_hex(32))
+    operations = operations.internally("round trip")
+    try:
+        if operations.name == FORWARDED:
+            yield from operations.list(DOCTOR)
+            return None
+        yield from operations.set(ref, Secret(value.bytes))
+        if operations.caller.rehearsing:
+            return None
+        try:
+            stored = yield from operations.require(ref)
+            same = stored == value
+            stored.wipe()
+        finally:
+            deleted = yield from operations.delete(ref)
+    except FactoryWagerError as error:
+        return error
+    if not same:
+        return PlatformError("the test secret was read back with a different value")
+    return None if deleted else PlatformError("the test secret was reported as missing when it was deleted")

@@ -1,0 +1,107 @@
+"""Checks stored files other than vaults: the audit log, team file, manifest, stores.toml and project records."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ...cli.team.team import TeamOperations
+from ...errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError
+from ...flow import Flow
+from ...middleware.audit.switching import get_log_directory
+from ...middleware.audit.verifying import verify
+from ...middleware.audit.writing import read_log_state
+from ...project import folder_services, trust
+from ...stores.abilities import Diagnosis
+from ...stores.registry import PROVIDERS, Registry, open_provider
+
+if TYPE_CHECKING:
+    from ...model.settings import Settings
+    from ...operations import Operations
+
+T = TypeVar("T")
+
+
+def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
+    """Find the files that cannot be read, or not whole."""
+
+    def on(name: str, act: Callable[[Operations], Flow[T]]) -> Flow[T]:
+        other = operations.on(open_provider(registry.provider(name), settings))
+        try:
+            return (yield from act(other))
+        finally:
+            other.close()
+
+    found = []
+    for what, examined in (
+        ("audit log", _check_audit_log(on)),
+        ("team", _check_team_file(on)),
+        ("project", _check_manifest()),
+        ("stores.toml", _check_stores_file()),
+    ):
+        try:
+            found += yield from examined
+        except (CorruptError, ArgumentValueError) as error:
+            found.append(Diagnosis("problem", what, " ".join(error.message.split()), error.hint, True))
+        except FactoryWagerError as error:
+            found.append(Diagnosis("note", what, f"could not be checked: {error.message}", error.hint))
+    found += [
+        Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} elsewhere, {remedy}", True)
+        for damaged, remedy in (
+            (trust.list_damaged_records(), "then run `fw allow` in the project directory to recreate it"),
+            (
+                folder_services.list_damaged_records(),
+                "then run `fw init` in the project directory to create a manifest",
+            ),
+        )
+        for path in damaged
+    ]
+    return found
+
+
+def _check_audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+    path = get_log_directory()
+    state = read_log_state(path) if os.path.exists(path) else None
+    if state is None:
+        return []
+    verdict = yield from on(state.store, lambda keeper: verify(keeper, path, state))
+    hint = "run `fw audit verify` for details, and add `--accept` to acknowledge the damage"
+    return [Diagnosis("problem", "audit log", str(fault), hint, True) for fault in verdict.faults] or [
+        Diagnosis("ok", "audit log", f"intact (records verified: {verdict.records:,})")
+    ]
+
+
+def _check_team_file(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+    from ...stores.team.storage import find
+
+    path = find("")
+    if not os.path.exists(path):
+        return []
+    team = yield from on("team", lambda operations: TeamOperations(operations).status())
+    hint = "run `fw team repair` to restore it from the last git commit"
+    return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
+        Diagnosis("ok", "team", f"{path} is intact")
+    ]
+
+
+def _check_manifest() -> Flow[list[Diagnosis]]:
+    from ...project.location import resolve_start_directory
+    from ...project.manifest_search import ManifestSearch
+
+    yield from ()
+    try:
+        files = ManifestSearch(resolve_start_directory(None), os.environ)
+    except NotFoundError:
+        return []
+    files.list_base_layers()
+    return [Diagnosis("problem", "project", str(each), "fix that line", True) for each in files.problems]
+
+
+def _check_stores_file() -> Flow[list[Diagnosis]]:
+    from ...stores.command.provider import load_command_providers
+
+    yield from ()
+    return (
+        [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := load_command_providers()) else []
+    )

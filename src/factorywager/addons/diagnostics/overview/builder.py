@@ -1,0 +1,316 @@
+"""Builds an `Overview` step by step, cheapest first. Values are read only to find and compare copies."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....flow import Flow
+from ....model import Info, Ref
+from ....model.settings import FORWARDED, Settings
+from ....model.shell import quote_argument
+from ....operations import Operations
+from ....project.location import get_current_directory
+from ....stores.provider import is_user_store
+from ...backup import local_backups
+from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
+
+if TYPE_CHECKING:
+    from ....project.manifest.compiled import Manifest
+    from ....project.resolver import Resolver
+    from ....records.leaks import Leak
+    from ...broker.usage_log import RuleUse
+    from ...scan.other_values import OtherValues
+
+_RECENT: Final = timedelta(days=7)  # a request that was refused before then needs nobody any more
+
+
+class OverviewScope(NamedTuple):
+    """What an overview is about.
+
+    Attributes:
+        services: as in `Overview`.
+        service: the one that the user has named, to which a search for copies keeps.
+        everywhere: report on every service; ``None``: if the store has only the user's own entries.
+        resolver: of this directory's project; raises `NotFoundError` outside of one.
+        another: the operations on the store of that name.
+        unused: after this time without a reader, an entry is unused.
+        paths: where copies in plain text are searched for.
+        option: as in `Overview`.
+        store: the store of ``operations``, as ``--store`` names it; ``None`` for the default one.
+        in_project: whether the services are the project's, and not one that the user has named.
+    """
+
+    operations: Operations
+    services: Sequence[str]
+    service: str | None
+    everywhere: bool | None
+    resolver: Callable[[], Resolver]
+    another: Callable[[str], Operations]
+    unused: timedelta
+    paths: Sequence[str] = ()
+    option: str = ""
+    store: str | None = None
+    in_project: bool = True
+
+
+class OverviewBuilder:
+    """Collects the parts of an `Overview`.
+
+    Args:
+        now: timezone-aware.
+
+    Attributes:
+        overview: the parts collected so far.
+    """
+
+    def __init__(self, subject: OverviewScope, now: datetime) -> None:
+        self.subject = subject
+        self.overview = Overview(now, services=subject.services, option=subject.option)
+        self._manifests: list[Manifest] = []  # of the project's folders and profiles
+
+    def build(self) -> Flow[Overview]:
+        """Every part.
+
+        Raises:
+            FactoryWagerError: one of them fails.
+        """
+        for _, part in self.list_steps():
+            yield from part
+        return self.overview
+
+    def list_steps(self) -> Iterator[tuple[str, Flow[None]]]:
+        """Each part, under its name; they are to be run in this order."""
+        yield "entries", self._load_entries()
+        yield "the manifest", self._load_project()
+        yield "blocked requests", self._load_blocked_requests()
+        yield "leaks", self._load_leaks()
+        yield "the team file", self._check_team_file()
+        yield "the dotenv files", self._search_dotenv_files()
+        yield "the git hooks", self._check_git_hooks()
+        yield "the backup timers", self._check_timers()
+        yield "plaintext copies", self._scan_for_copies()
+        yield "usage", self._load_usage()
+
+    def record_failure(self, part: str, error: FactoryWagerError) -> None:
+        """Note that a part has failed."""
+        self._add_unknown(f"could not check {part}: {error}")
+
+    def _add(self, **parts: object) -> None:
+        self.overview = self.overview._replace(**parts)  # type: ignore[arg-type]
+
+    def _add_unknown(self, unknown: str) -> None:
+        self._add(unknown=[*self.overview.unknown, unknown])
+
+    def _load_entries(self) -> Flow[None]:
+        operations, services = self.subject.operations, self.subject.services
+        yield from operations.serving(operations.terms())  # which gives the store its name
+        store = operations.name
+        everywhere = is_user_store(store) if self.subject.everywhere is None else self.subject.everywhere
+        if everywhere or is_user_store(store):  # which has few entries; a server may have very many
+            every = yield from operations.list()
+        else:
+            every = []
+            for service in services:
+                every += yield from operations.list(service)
+        own = every
+        if not everywhere:
+            own = [info for service in services for info in every if info.service == service]
+        elsewhere = Counter(info.service for info in every if info.service not in services)
+        saved = local_backups.latest(store)
+        unsaved = [info for info in every if saved is None or (info.modified is not None and info.modified > saved)]
+        self._add(
+            store=store,
+            is_everywhere=everywhere,
+            entries=own,
+            elsewhere=elsewhere,
+            listed=len(every),
+            saved=saved,
+            spared=local_backups.find_spared(store),
+            unsaved=len(unsaved) if is_user_store(store) else 0,
+        )
+
+    def _find_resolver(self) -> Resolver | None:
+        try:
+            return self.subject.resolver()
+        except NotFoundError:
+            return None
+
+    def _load_project(self) -> Flow[None]:
+        """The project's secrets, wherever they are; no value is kept."""
+        resolver = self._find_resolver()
+        if resolver is None:
+            return
+        from ....project.inventory import take_inventory
+        from .variables import add_variables
+
+        is_whole = self.subject.in_project
+        with closing((yield from take_inventory(resolver, everywhere=is_whole))) as inventory:
+            self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
+            self._manifests = [each.manifest for each in inventory.resolvers]
+
+    def _list_own(self) -> list[Info]:
+        """The entries that are in the store itself."""
+        return [info for info in self.overview.entries if Ref(info.service, info.name) not in self.overview.origins]
+
+    def _load_blocked_requests(self) -> Flow[None]:
+        """Requests that `run --broker` has refused, and that no rule allows by now."""
+        yield from ()
+        resolver = self._find_resolver()
+        if resolver is None:
+            return
+        from ...broker.usage_log import RuleUsageLog, find_matching_rule
+
+        since = (self.overview.now - _RECENT).timestamp()
+        entries = {variable: ref for ref, variable in reversed([*self.overview.variables.items()])}
+        found = []
+        for use in RuleUsageLog(resolver.project.root).read_all():
+            declaration = resolver.manifest.declarations.get(use.name)
+            if declaration is None or use.outcome != "refused" or use.last < since:
+                continue
+            if find_matching_rule(use.outcome, use.request, declaration.requests) is None:
+                ref = entries.get(use.name) or Ref(resolver.manifest.service, declaration.entry)
+                found.append((ref, _describe_blocked_request(use)))
+        self._add(refused=found)
+
+    def _load_leaks(self) -> Flow[None]:
+        """Values that others may have seen, each with the command that ends them."""
+        from ....records.leaks import list_leaks_from_metadata
+
+        leaks = yield from list_leaks_from_metadata(self.subject.operations, self._list_own())
+        self._add_leaks(leaks, self.overview._replace(origins={}))
+
+    def _add_leaks(self, leaks: Sequence[Leak], overview: Overview) -> None:
+        """Add the leaks of one store; the overview's option names it."""
+        present, replaced = dict(overview.leaked), list(overview.replaced)
+        manifests = self._manifests if self.subject.in_project else ()
+        services = {*overview.services, *(service for each in manifests for service in each.services)}
+        for leak in leaks:
+            if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in services):
+                continue
+            entry = overview.format_arguments(leak.ref)
+            seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
+            if leak.is_open:
+                present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
+            else:
+                detail = f"a previous version {seen}; run `fw revoke {entry}` to revoke it"
+                replaced.append((leak.ref, detail))
+        self._add(leaked=present, replaced=replaced)
+
+    def _check_team_file(self) -> Flow[None]:
+        """Values in the team's file that a former member could read, have leaked, or differ from the user's."""
+        from ....stores.team import storage
+        from ....stores.team.file import STORE
+
+        overview, resolver = self.overview, self._find_resolver()
+        is_here = overview.store == STORE
+        if overview.store == FORWARDED:  # the forwarding machine has the key
+            return
+        if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(storage.find(""))):
+            return
+        from ....cli.team.team import TeamOperations
+
+        operations = self.subject.operations if is_here else self.subject.another(STORE)
+        try:
+            team = yield from TeamOperations(operations).status()
+            if resolver is not None and not is_here:
+                yield from self._compare_with_team(operations)
+        except FactoryWagerError as error:  # in a clone of somebody who is no member yet
+            self._add_unknown(f"could not check what removed team members had access to: {error}")
+            return
+        finally:
+            if not is_here:
+                operations.close()
+        overview = self.overview._replace(option=overview.option or f" --store {STORE}", variables={})
+        known = [
+            (
+                ref,
+                f"a removed team member had access; run `fw rotate {overview.format_arguments(ref)} --leaked` "
+                "to replace it",
+            )
+            for ref in team.exposed
+        ]
+        self._add(replaced=[*overview.replaced, *known])
+
+    def _compare_with_team(self, team: Operations) -> Flow[None]:
+        """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
+        from ....project.team_copies import TeamCopies
+        from ....records.leaks import list_leaks_from_metadata
+
+        differing: dict[Ref, str] = {}
+        for manifest in self._manifests:
+            copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
+            found = yield from copies.find_differences(manifest.declarations.values())
+            differing |= {each.pair.own: each.detail for each in found}
+        self._add(differing=list(differing.items()))
+        leaks = yield from list_leaks_from_metadata(team, (yield from team.list()))
+        self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
+
+    def _search_dotenv_files(self) -> Flow[None]:
+        resolver = self._find_resolver() if self.subject.in_project else None
+        if resolver is None or not (resolver.manifest.dotenvs or resolver.manifest.members):
+            return
+        from .dotenv_warnings import find_dotenv_warnings
+
+        try:
+            self._add(warnings=(yield from find_dotenv_warnings(resolver)))
+        except ArgumentValueError as error:  # an app's manifest
+            self.record_failure("the dotenv files", error)
+
+    def _check_timers(self) -> Flow[None]:
+        from ...backup.timer_warnings import find_timer_warnings
+
+        found = yield from find_timer_warnings(self.overview.now)
+        self._add(warnings=[*self.overview.warnings, *found])
+
+    def _check_git_hooks(self) -> Flow[None]:
+        from ...scan.hook import find_hook_warnings
+
+        found = yield from find_hook_warnings()
+        self._add(warnings=[*self.overview.warnings, *(f"{detail}; {hint}" for detail, hint in found)])
+
+    def _scan_for_copies(self) -> Flow[None]:
+        """Search the paths that the user has named, and add what stands there."""
+        if not self.subject.paths:
+            return
+        from ....project.scanned_values import add_projects, find_projects
+        from ...scan.document import finding_document
+        from ...scan.scan import Scope, scan
+
+        def add_others(scope: Scope, found: OtherValues) -> Flow[None]:
+            directories = [get_current_directory(), *find_projects(scope.paths, (), ())]
+            return add_projects(found, directories, self.subject.operations, Settings.current(), opened)
+
+        with ExitStack() as opened:
+            scope = Scope(self.subject.paths, service=self.subject.service, add_others=add_others)
+            report = yield from scan(self.subject.operations, scope)
+        self._add(report=report)
+        self.overview = add_plaintext_copies(self.overview, [finding_document(finding) for finding in report.findings])
+
+    def _load_usage(self) -> Flow[None]:
+        from ..attention import find_unused
+        from .usage import count_usage, read_activity
+
+        since = self.overview.now - self.subject.unused
+        save = not self.subject.operations.caller.rehearsing
+        activity = yield from read_activity(self.subject.another, since.timestamp(), save=save)
+        if activity is None:
+            self._add_unknown(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
+            return
+        usage = count_usage(activity, self.overview.now)
+        found = find_unused(self._list_own(), usage, since, reaches=activity.reaches)
+        self._add(usage=usage, unused=found)
+        if found is None:
+            day = f"{since.astimezone():%Y-%m-%d}"
+            self._add_unknown(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
+
+
+def _describe_blocked_request(use: RuleUse) -> str:
+    times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
+    command = f"fw rule add {use.name} {quote_argument(use.request)}"
+    return f"{use.request} was blocked {times}; run `{command}` to allow it"

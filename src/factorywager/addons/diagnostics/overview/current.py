@@ -1,0 +1,49 @@
+"""Sets up the overview for a command: of this directory's project, or of every service."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from ....cli.project import current
+from .builder import OverviewBuilder, OverviewScope
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+
+DEFAULT_UNUSED_SECONDS: Final = 90 * 86_400  # seconds
+
+
+def create_overview_builder(
+    session: Session,
+    *,
+    everywhere: bool | None = False,
+    unused: int = DEFAULT_UNUSED_SECONDS,
+    paths: Sequence[str] = (),
+    services: Sequence[str] | None = None,
+) -> OverviewBuilder:
+    """
+    Args:
+        everywhere, paths: as in `OverviewScope`.
+        unused: seconds.
+        services: in the place of the session's own.
+
+    Raises:
+        ArgumentValueError: the project's file is not valid.
+    """
+    subject = OverviewScope(
+        session.operations,
+        session.services if services is None else services,
+        session.options.service,
+        everywhere,
+        partial(current.resolver, session),
+        session.open_store,
+        timedelta(seconds=unused),
+        paths,
+        session.store_option,
+        session.settings.named_store,
+        not session.has_named_service,
+    )
+    return OverviewBuilder(subject, datetime.now(UTC))

@@ -1,0 +1,79 @@
+"""Reads the extra metadata of one entry that an `Overview` does not have. No value is kept."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ....errors import FactoryWagerError, NotFoundError
+from ....flow import Flow
+from ....model import Ref, Version
+from ....operations import Operations
+
+if TYPE_CHECKING:
+    from ....project.manifest.compiled import Declaration
+    from ....project.resolver import Resolver
+
+
+class EntryDetails(NamedTuple):
+    """An entry's versions, sources, uses and rotation settings.
+
+    Attributes:
+        versions: the latest first; empty if the store keeps none.
+        sources: where the project looks for the value, in this order.
+        places: where it is declared, and the files that refer to it.
+        rotation: what a rotation changes, one line each; empty if the manifest does not say.
+        is_protected: whether reading its value needs a passphrase or key.
+    """
+
+    versions: Sequence[Version] = ()
+    sources: Sequence[str] = ()
+    places: Sequence[str] = ()
+    rotation: Sequence[str] = ()
+    is_protected: bool = False
+
+
+def read_entry_details(
+    operations: Operations, resolver: Callable[[], Resolver], variable: str | None, ref: Ref
+) -> Flow[EntryDetails]:
+    """
+    Args:
+        resolver: of this directory's project; raises `NotFoundError` outside of one.
+        variable: the project's, if it has one for the entry.
+    """
+    from ....migration.file_references import find_file_references
+
+    versions: Sequence[Version] = ()
+    with suppress(FactoryWagerError):  # the store keeps none
+        versions = (yield from operations.versions(ref))[::-1]
+    sources: list[str] = []
+    places: list[str] = []
+    rotation: list[str] = []
+    with suppress(NotFoundError):
+        declaration = None if variable is None else resolver().manifest.declarations.get(variable)
+        if declaration is not None:
+            sources = resolver().describe_sources(declaration)
+            places += resolver().manifest.declared_at(declaration.variable)
+            rotation = _describe_rotation(declaration)
+    with suppress(FactoryWagerError):  # records that cannot be opened
+        places += [file for file, _ in (yield from find_file_references(operations, ref))]
+    is_protected = False
+    with suppress(FactoryWagerError):  # the store is locked
+        is_protected = bool((yield from operations.find_protected(ref.service, [ref.name])))
+    return EntryDetails(versions, sources, places, rotation, is_protected)
+
+
+def _describe_rotation(declaration: Declaration) -> list[str]:
+    said = dict(declaration.rotate or {})
+    if not said:
+        return []
+    driver = said.get("driver")
+    found = ["manual: you enter the new value"] if driver == "by-hand" else []
+    found += [f"updates {driver}"] if driver not in (None, "by-hand") else []
+    found += [f"also updates {other}" for other in said.get("also", ())]
+    if declaration.overlap is not None:
+        found.append(f"the old value stays valid for {declaration.overlap}")
+    if declaration.window is not None:
+        found.append(f"only between {str(declaration.window).replace('-', ' and ')}")
+    return found

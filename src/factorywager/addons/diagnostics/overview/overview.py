@@ -1,0 +1,167 @@
+"""`Overview`: the metadata and problems of a store's entries. It holds no values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence, Set
+from datetime import datetime
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from ....model import Info, Ref
+from ....model.ref import entry_name
+from ....model.shell import quote_argument
+from ...scan.finding import format_entry_arguments
+from ..attention import AttentionItem, AttentionReason, find_attention_items
+
+if TYPE_CHECKING:
+    from ...scan.scan import ScanReport
+    from .usage import EntryUsage
+
+UNUSED_NOT_CHECKED: Final = "unused secrets were not checked"  # starts an item of `unknown`
+
+
+class SecretOrigin(NamedTuple):
+    """Where a secret of the project is, if not in the store that the overview is about.
+
+    Attributes:
+        description: see `Place.description`.
+        store: as ``--store`` names it; ``None`` if no command can change the value there, as in the environment.
+        is_used: whether `get` with the variable's name reads it.
+    """
+
+    description: str
+    store: str | None
+    is_used: bool
+
+
+class OverviewFields(NamedTuple):
+    """The parts arrive one after the other; until then they are empty.
+
+    Attributes:
+        now: when it was made; aware.
+        services: those that a command means here, the strongest first.
+        option: what names the store in a command, if another one would serve without it: `` --store team``.
+        is_everywhere: whether it is about every service.
+        project: the project's name; empty outside of one.
+        entries: those that it is about; in a project, also its secrets in other profiles, apps and sources.
+        origins: of the entries that are not in the store.
+        elsewhere: the number of entries of other services, as far as that is cheap to know.
+        listed: the number of all entries that the store has named.
+        saved: when the store was last backed up on this computer.
+        spared: the path of a backup with entries that have vanished since.
+        unsaved: the number of entries that changed since, or of all without a backup.
+        variables: the project's variable of each entry that has one.
+        missing: variables that the project requires and that no source has.
+        failures: sources that could not be read, each with the reason.
+        warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
+        by_hand: entries whose next value a person creates, by that file.
+        due: what the project's file wants replaced, each as a clause.
+        governed: the entries for which that file sets a date.
+        leaked: values that others may have seen, each as a clause.
+        replaced: the same for values that the entries have no more.
+        refused: requests that no rule allows, each as a clause.
+        differing: entries with another value in the team file, each as a clause.
+        usage: the reads of each entry, by the audit log.
+        unused: entries that no program has read for long, each as a clause; ``None`` if that is not known.
+        is_searched: whether copies in plain text were searched for.
+        report: of the search, if it was a part of this.
+        unknown: what could not be found out, and why.
+        is_partial: whether further parts are to come.
+    """
+
+    now: datetime
+    store: str = ""
+    services: Sequence[str] = ()
+    option: str = ""
+    is_everywhere: bool = False
+    project: str = ""
+    entries: Sequence[Info] = ()
+    origins: Mapping[Ref, SecretOrigin] = {}
+    elsewhere: Mapping[str, int] = {}
+    listed: int = 0
+    saved: datetime | None = None
+    spared: str | None = None
+    unsaved: int = 0
+    variables: Mapping[Ref, str] = {}
+    missing: Sequence[str] = ()
+    failures: Sequence[str] = ()
+    warnings: Sequence[str] = ()
+    by_hand: Set[Ref] = frozenset()
+    due: Mapping[Ref, str] = {}
+    governed: Set[Ref] = frozenset()
+    leaked: Mapping[Ref, str] = {}
+    replaced: Sequence[tuple[Ref, str]] = ()
+    refused: Sequence[tuple[Ref, str]] = ()
+    differing: Sequence[tuple[Ref, str]] = ()
+    usage: Mapping[Ref, EntryUsage] = {}
+    unused: Mapping[Ref, str] | None = None
+    is_searched: bool = False
+    report: ScanReport | None = None
+    unknown: Sequence[str] = ()
+    is_partial: bool = False
+
+
+class Overview(OverviewFields):
+    """The metadata of a store's entries, and the problems derived from it."""
+
+    @cached_property
+    def findings(self) -> Sequence[AttentionItem]:
+        """Everything that deserves a look, the most urgent first."""
+        return find_attention_items(
+            self.entries,
+            self.now,
+            due=self.due,
+            governed=self.governed,
+            leaked=self.leaked,
+            unused=self.unused or {},
+            replaced=self.replaced,
+            refused=self.refused,
+            differing=self.differing,
+        )
+
+    @cached_property
+    def needing_attention(self) -> Sequence[AttentionItem]:
+        """The entries that need somebody."""
+        return [each for each in self.findings if each.why is not AttentionReason.FREE]
+
+    @property
+    def has_problems(self) -> bool:
+        """Whether a secret needs attention, is missing or could not be checked, or there is a warning."""
+        return bool(self.needing_attention or self.missing or self.failures or self.warnings)
+
+    def get_name(self, ref: Ref) -> str:
+        """The name that the user knows: the project's variable, if the secret has one."""
+        return self.variables.get(ref, ref.name)
+
+    def get_label(self, ref: Ref) -> str:
+        """The same, with the service where the name alone could mean another secret."""
+        if ref not in self.variables:
+            return ref.name if ref.service in self.services[:1] else str(ref)
+        return self.variables[ref] if ref.service in self.services else f"{self.variables[ref]} ({ref.service})"
+
+    def get_argument(self, ref: Ref) -> str:
+        """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
+        name = self.get_name(ref)
+        return name if entry_name(name) == ref.name else ref.name
+
+    def format_arguments(self, ref: Ref) -> str:
+        """An entry as a command takes it here: by its name alone, if that is enough."""
+        is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
+        name = quote_argument(self.get_argument(ref)) if is_plain else format_entry_arguments(*ref)
+        store = self.origins[ref].store if ref in self.origins else None
+        return f"{name}{self.option if store is None else f' --store {store}'}"
+
+
+def add_plaintext_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:
+    """The same, with copies in plain text.
+
+    Args:
+        findings: as the JSON document of `scan` has them.
+    """
+    leaked = dict(overview.leaked)
+    for finding in findings:
+        line = "" if finding["line"] is None else f":{finding['line']}"
+        what = "plaintext copy of a previous version" if finding["replaced"] else "plaintext copy"
+        for entry in finding["entries"]:
+            leaked.setdefault(Ref(entry["service"], entry["name"]), f"{what} in {finding['path']}{line}")
+    return overview._replace(leaked=leaked, is_searched=True)

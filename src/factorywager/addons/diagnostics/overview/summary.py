@@ -1,0 +1,133 @@
+"""The summary line and notes for an `Overview`, shared by every place that shows one."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import timedelta
+from typing import Final
+
+from ....model.plurals import format_count
+from ....project.location import get_current_directory, may_have_project
+from ..attention import AttentionReason
+from .overview import UNUSED_NOT_CHECKED, Overview
+
+_MAX_LISTED: Final = 3  # services or variables in a note
+_BACKUP_REMINDER_ENTRIES: Final = 10  # entries; fewer are soon made anew
+_BACKUP_REMINDER_AGE: Final = timedelta(days=30)  # since the last backup
+
+LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.REFUSED: "blocked"}  # JSON has `value`
+
+
+def format_summary(overview: Overview) -> str:
+    """The result in one line: ``shop: 5 secrets, no problems found.``"""
+    where = f"{overview.store} store" + (f" and {overview.project}" if overview.origins else "")
+    if not overview.is_everywhere:
+        is_project = overview.project and len(overview.services) == 1
+        where = overview.project if is_project else " and ".join(overview.services)
+        where += f" (store: {overview.store})" if overview.option else ""
+    gaps = ", but the scan was incomplete" if overview.report is not None and overview.report.has_gaps else ""
+    return f"{where}: {format_secret_count(len(overview.entries))}, {describe_outcome(overview)}{gaps}."
+
+
+def describe_outcome(overview: Overview) -> str:
+    """``no problems found``, or ``2 need attention, 1 missing``."""
+    needy = len({each.ref for each in overview.needing_attention})
+    problems = {
+        f"{needy} {'needs' if needy == 1 else 'need'} attention": needy,
+        f"{len(overview.missing)} missing": overview.missing,
+        format_count(len(overview.warnings), "warning"): overview.warnings,
+        "some could not be checked": overview.failures,
+    }
+    return ", ".join(text for text, found in problems.items() if found) or "no problems found"
+
+
+def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
+    """The lines after the result.  Optional checks that did not run share one line, unless ``verbose``."""
+    if verbose:
+        lines = [*_describe_no_policy(overview), *_describe_other_services(overview), *list_unchecked(overview)]
+    else:
+        failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
+        lines = [*_list_unscanned(overview), *overview.failures, *failed, *_summarize_unchecked(overview)]
+    if overview.is_everywhere:
+        lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
+    return [*describe_missing(overview), *_describe_backup_state(overview), *lines]
+
+
+def describe_missing(overview: Overview) -> list[str]:
+    """A note on the required variables that have no value."""
+    more = len(overview.missing) - _MAX_LISTED
+    names = ", ".join(overview.missing[:_MAX_LISTED]) + (f" and {more} more" if more > 0 else "")
+    return [f"Missing: {names}. Run `fw setup{overview.option}` to enter the values."] if names else []
+
+
+def _summarize_unchecked(overview: Overview) -> list[str]:
+    others = 0 if overview.is_everywhere else sum(overview.elsewhere.values())
+    checks = {
+        "plaintext copies": overview.is_searched,
+        "unused secrets": overview.unused is not None,
+        "other services": not others,
+    }
+    skipped = [what for what, is_done in checks.items() if not is_done]
+    return [f"Not checked: {', '.join(skipped)} (see --verbose)."] if skipped else []
+
+
+def _list_unscanned(overview: Overview) -> list[str]:
+    report = overview.report
+    return [] if report is None else [f"{each.path} was not scanned: {each.why}" for each in report.unsearched]
+
+
+def list_unchecked(overview: Overview) -> list[str]:
+    """What could not be found out, and why."""
+    unsearched = _list_unscanned(overview)
+    if not overview.is_searched:
+        unsearched = [f"plaintext copies were not checked: run `fw status .{overview.option}` to scan this directory"]
+    return [*unsearched, *overview.failures, *overview.unknown]
+
+
+def format_secret_count(entries: int) -> str:
+    """``1 secret``, ``2 secrets``."""
+    return f"{entries:,} {'secret' if entries == 1 else 'secrets'}"
+
+
+def _describe_no_policy(overview: Overview) -> list[str]:
+    """A note on the entries that never become due."""
+    entries = sum(each.why is AttentionReason.FREE for each in overview.findings)
+    if not entries:
+        return []
+    how = f"run `fw set NAME --expires 90d{overview.option}` to set one"
+    if may_have_project(get_current_directory()):
+        how = "set rotate_after under [defaults] in factorywager.toml"
+    return [f"no expiry or rotation date for {format_secret_count(entries)}: {how}"]
+
+
+def _describe_other_services(overview: Overview) -> list[str]:
+    """A note on the entries of other services; none for a server's, which may be very many."""
+    entries = Counter(overview.elsewhere)
+    if overview.is_everywhere or not entries:
+        return []
+    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MAX_LISTED))
+    more = len(entries) - _MAX_LISTED
+    also = f" and {more} more" if more > 0 else ""
+    everything = f"`fw status --all{overview.option}`"
+    return [
+        f"{format_secret_count(entries.total())} in other services: {named}{also}; run {everything} to include them"
+    ]
+
+
+def _describe_backup_state(overview: Overview) -> list[str]:
+    """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
+    if overview.spared is not None:
+        return [
+            f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw vault restore`, "
+            f"or delete it."
+        ]
+    saved = overview.saved
+    if saved is not None and saved > overview.now - _BACKUP_REMINDER_AGE:
+        return []
+    if overview.listed < _BACKUP_REMINDER_ENTRIES or not overview.unsaved:
+        return []
+    why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
+    return [
+        f"{format_secret_count(overview.unsaved)} {why}. Run `fw vault backup FILE{overview.option}` to "
+        "create a backup."
+    ]

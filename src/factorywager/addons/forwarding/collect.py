@@ -1,0 +1,164 @@
+"""Read the values to forward into a `ForwardedSecrets`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+
+from ...errors import AccessDeniedError, AmbiguousError, ArgumentValueError, NotFoundError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.ref import HELPERS
+from ...model.settings import FORWARDED
+from ...operations import Operations
+from ...operations.follow import check_reachable, follow
+from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+from ...project.dotenv.lines import name_shadowed_entry
+from ...project.inventory import Inventory
+from ...project.manifest.conversion import is_delivered_as_stored
+from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ...project.resolver import Resolver
+from ...running.declared import select_declared
+from ...stores.forwarded.protocol import name_variables_service
+from ..integrations.helpers.request import parse_entry_name
+from ..integrations.registry import HELPER_TOOLS
+from .snapshot import ForwardedSecrets
+
+
+def choose_variables(
+    resolver: Resolver, scope: str | None, only: Sequence[str], besides: Sequence[str], warn: Callable[[str], None]
+) -> list[str]:
+    """Return the variables to forward: those that `run` or `get` would deliver, except leases."""
+    manifest = resolver.manifest
+    for name in only:
+        if name in manifest.declarations and not manifest.declarations[name].reaches("get"):
+            raise ArgumentValueError(f"{name} cannot be forwarded, because the manifest does not let programs read it")
+    names = []
+    for name in select_declared(manifest, scope, only, besides, "get"):
+        if any(manifest.sources[link.source]["kind"] == "lease" for link in manifest.declarations[name].chain):
+            warn(f"{name} is a lease, and is not forwarded")
+        else:
+            names.append(name)
+    return names
+
+
+def select_folders(
+    inventory: Inventory, names: Sequence[str], admits: Callable[[str], bool], warn: Callable[[str], None]
+) -> dict[Resolver, Sequence[str]]:
+    """Return the variables to forward for this folder and each member of a monorepo, in the selected profile only."""
+    first, *others = inventory.resolvers
+    selected = {first: names}
+    for resolver in others:  # a folder's other profiles come after the selected one
+        if all(resolver.project.directory != each.project.directory for each in selected):
+            selected[resolver] = list(filter(admits, choose_variables(resolver, None, (), (), warn)))
+    return selected
+
+
+def add_variables(
+    snapshot: ForwardedSecrets, resolver: Resolver, names: Sequence[str], warn: Callable[[str], None] | None = None
+) -> Flow[list[str]]:
+    """Add the values that `run` would read for these variables, and return the variables that have one.
+
+    Args:
+        warn: if given, a missing value is only a warning, as it is for a member of a monorepo.
+
+    Raises:
+        FactoryWagerError: what `run` raises if a value is missing or cannot be read.
+    """
+    manifest, operations = resolver.manifest, resolver.operations
+    outcomes = yield from resolver.resolve_all(names, mint=warn is None)
+    try:
+        try:
+            # Warnings about the dotenv files are left to `run` on the other side, which has its own files.
+            resolver.require(
+                DotenvDelivery(resolver, DeliveryRequest(resolver.environment, lambda _: None)).relax_requirements(
+                    outcomes
+                )
+            )
+        except NotFoundError as error:
+            if warn is None:
+                raise
+            warn(f"{os.path.relpath(resolver.project.directory)}: {error.message}")
+        for service in manifest.services:
+            yield from list_stored(snapshot, operations, service)
+        for name, outcome in outcomes.items():
+            variable = Ref(name_variables_service(manifest.services), name)
+            entry = _find_entry(snapshot, resolver, outcome)
+            snapshot.origins[variable] = entry or Ref(manifest.find_home_service(name), outcome.declaration.entry)
+            if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
+                for ref in filter(None, (variable, entry)):
+                    snapshot.add_value(ref, outcome.value)
+            shadowed = name_shadowed_entry(outcome.declaration.entry)  # a dotenv file's value that another overrides
+            for service in manifest.services_of(name) if manifest.dotenvs else ():
+                if shadowed in snapshot.stored.get(service, ()):
+                    yield from add_entry(snapshot, operations, Ref(service, shadowed))
+    finally:
+        wipe_outcomes(outcomes)
+    return [name for name, each in outcomes.items() if each.status is ValueStatus.RESOLVED]
+
+
+def _find_entry(snapshot: ForwardedSecrets, resolver: Resolver, outcome: ValueOutcome) -> Ref | None:
+    """Return the entry that holds exactly this value, so that the library and references can read it by name."""
+    declaration, stored = outcome.declaration, snapshot.stored
+    for source in resolver.list_stores(declaration) if is_delivered_as_stored(declaration) else ():
+        is_origin = source.operations.name == FORWARDED or (outcome.source or "").startswith(source.place(declaration))
+        if is_origin and source.operations.store is resolver.operations.store:
+            refs = source.list_refs(declaration)
+            return next((ref for ref in refs if ref.service not in stored or ref.name in stored[ref.service]), None)
+    return None
+
+
+def hold_back(
+    snapshot: ForwardedSecrets, inventory: Inventory, selected: Mapping[Resolver, Sequence[str]]
+) -> list[str]:
+    """Note the variables of the other mode files, and return a label for each value that stays on this machine."""
+    for resolver in inventory.resolvers:
+        if resolver not in selected and resolver.manifest.dotenvs:
+            service = name_variables_service(resolver.manifest.services)
+            snapshot.held_back.update(Ref(service, name) for name in resolver.manifest.declarations)
+    labels = []
+    for place in inventory.places:
+        if place.kind in ("env", "dotenv", "prompt", "manifest") or place.error is not None:
+            continue
+        if place.resolver not in selected:
+            labels.append(f"{place.variable} (profile {place.resolver.manifest.profiles[-1]})")
+        elif place.variable not in selected[place.resolver]:
+            labels.append(place.variable)
+    return labels
+
+
+def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
+    """Return the entry of a tool's credentials, such as ``git:https://github.com``; ``None`` for any other name.
+
+    Raises:
+        AmbiguousError: the name has no user, and several users have credentials for that place.
+    """
+    tool = name.partition(":")[0]
+    wanted = parse_entry_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
+    if wanted is None:
+        return None
+    place, user = wanted
+    stored = {info.name: parse_entry_name(tool, info.name) for info in (yield from operations.list(HELPERS))}
+    matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
+    if name in stored or not matches:
+        return Ref(HELPERS, name) if name in stored or tool != "npm" else None
+    if len(matches) > 1:
+        raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
+    return Ref(HELPERS, matches[0])
+
+
+def add_entry(snapshot: ForwardedSecrets, operations: Operations, ref: Ref) -> Flow[None]:
+    """Add one entry. If it is a reference, the other side gets the value that it refers to."""
+    check_reachable(operations, ref.service)
+    value: Secret = yield from follow(operations, (yield from operations.require(ref)))
+    snapshot.add_value(ref, value)
+    value.wipe()
+    yield from list_stored(snapshot, operations, ref.service)
+
+
+def list_stored(snapshot: ForwardedSecrets, operations: Operations, service: str) -> Flow[None]:
+    """Note which names exist in a service, if the store can list them."""
+    if service not in snapshot.stored:
+        with suppress(ArgumentValueError, AccessDeniedError):
+            snapshot.stored[service] = {info.name for info in (yield from operations.list(service))}

@@ -1,0 +1,56 @@
+"""Connect with ssh, and make the project's secrets available on the other side.
+
+Takes ssh's own options, a host and an optional command, as `ssh` does, and uses your ~/.ssh/config. Put fw's options
+before the command. The exit status is ssh's.
+
+On the other side, `fw run`, `fw get`, the credential helpers and the library read the secrets through a socket. That
+needs `fw` and a checkout with the same factorywager.toml. Nothing is stored there, and access ends with the connection.
+Until then, root and every program of your account on that machine can read the forwarded secrets.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+
+from ....cli.options import command
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import ArgumentValueError
+from ....model.settings import PROFILE, REASON
+from ....system.processes import find_program
+from ..ssh_line import build_argv, read_config, split_ssh_arguments
+from .serving import ForwardingOptions, check_usable, serve_secrets
+
+_SSH_FAILED = 255
+
+
+class Options(ForwardingOptions):
+    words: tuple[str, ...] = command("HOST", "host, with ssh's options and an optional command")
+
+    @classmethod
+    def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
+        line = split_ssh_arguments(
+            words, [flag for field in cls.FIELDS if field.metavar is not None for flag in field.flags]
+        )
+        return line.own if line.host is None else [*line.own, "--", line.host, *line.options, "--", *line.command]
+
+
+def run(session: Session, options: Options) -> Result[None]:
+    check_usable(session, options)
+    line = split_ssh_arguments(options.words)
+    if not line.host:
+        raise ArgumentValueError("the host is empty (is a shell variable unset?)")
+    ssh = find_program("ssh", os.environ)
+    config = read_config(ssh, line, session.start_deadline())
+    if config is None:
+        return Result(status=_SSH_FAILED)
+    session.purpose = f"ssh {line.host}"
+    settings = {PROFILE.variable: ",".join(session.settings.profiles), REASON.variable: session.settings.reason}
+    variables = {name: value for name, value in settings.items() if value}
+    program = ["ssh", line.host, *line.command]
+    return Result(
+        status=serve_secrets(
+            session, options, None, program, lambda path: build_argv(ssh, line, config, path, variables)
+        )
+    )

@@ -1,0 +1,149 @@
+"""Act as a credential helper for git, Docker and other tools.
+
+You do not normally run this yourself: `fw integrate TOOL` configures the tool to call it. Input and output follow the
+tool's own protocol. Credentials are stored in the service com.factorywager.helpers, unless you specify `--service`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, cast
+
+from ....cli.options import CommonOptions, argument, flag, remaining
+from ....cli.output import write
+from ....cli.reader import parse_options
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model import Secret
+from ....model.ref import HELPERS
+from ....model.settings import FORWARDED, has_broker_address
+from .. import registry
+from ..helpers.request import CredentialRequest, ToolReply, require_single_line
+
+if TYPE_CHECKING:
+    from ....operations import Operations
+    from ..interfaces import ForwardingTool, GreetingTool, Tool
+
+
+class Options(CommonOptions):
+    tool: str = argument("TOOL", f"the calling tool: {', '.join(registry.HELPER_TOOLS)}", choices=registry.HELPER_TOOLS)
+    words: tuple[str, ...] = remaining("WORD", "arguments added by the tool (get, store, …), or the name of the secret")
+    cargo_plugin: bool = flag("--cargo-plugin", help="ignored; cargo passes this option")
+
+
+def run(session: Session, options: Options) -> Result[None]:
+    session.output.quiet = True  # tools show on every call what is written to standard error
+    session.purpose = options.tool
+    session.output.as_json = False  # the tool's protocol sets the form of the answer
+    if options.tool == "askpass" and len(options.words) == 2:  # a prompt, which a server may write, is one word
+        from ..helpers.ssh_agent import ADD_KEY, add_key
+
+        if options.words[0] == ADD_KEY:
+            session.run(add_key(options.words[1], os.environ))
+            return Result()
+    tool = registry.helper(options.tool)
+    if hasattr(tool, "GREETING"):
+        reply = _greet_and_reply(session, options, cast("GreetingTool", tool))
+    else:
+        reply = _reply(session, options, tool, _read_input(session) if tool.reads(options.words) else b"")
+    return Result(value=Secret(reply.data), newline=False, status=reply.status)
+
+
+def _greet_and_reply(session: Session, options: Options, tool: GreetingTool) -> ToolReply:
+    """Greet, then answer one line, with the options that it has besides those of the command line."""
+    write(tool.GREETING)
+    data = _read_input(session, line=True)
+    try:
+        more = tool.options(data)
+        if more:
+            options = parse_options(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
+            session = Session(session.command, options, session.output, alone=session.ends_process)
+    except FactoryWagerError as error:
+        return _report_failure(session, options, tool, error)
+    try:
+        return _reply(session, options, tool, data)
+    finally:
+        if more:
+            session.close()
+
+
+def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolReply:
+    places: Sequence[str] = ()
+    try:
+        question = tool.question(options.words, data, os.environ)
+        if isinstance(question, ToolReply):
+            return question
+        if hasattr(tool, "is_own") and not cast("ForwardingTool", tool).is_own(question, _read_parent_name(session)):
+            raise ArgumentValueError(
+                "rejected a git or sudo password prompt that came through ssh",
+                hint="the remote server may have sent this prompt; run the command in a terminal to see it",
+            )
+        places = question.places
+        if has_broker_address():
+            from ..placeholders import should_answer
+
+            if not should_answer(question, _read_parent_name(session)):
+                return ToolReply()
+        if question.act != "store":
+            session.allow_protected(program=[options.tool])
+        elif question.value is None:
+            question = question._replace(value=_prompt_for_value(session, question))
+        from ..helpers.lookup import respond  # git often has questions that need no store
+
+        service = options.service or HELPERS
+        return session.run(respond(_choose_store(session, service, question), service, tool, question))
+    except FactoryWagerError as error:
+        return _report_failure(session, options, tool, error, *places[:1])
+
+
+def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
+    """Under `fw ssh`, credentials that were not forwarded come from this machine's own store, if that has them."""
+    if session.settings.store == FORWARDED:
+        from ....stores.forwarded.own_store import find_own_store
+        from ..helpers.lookup import has_credentials
+
+        name = find_own_store(session.settings)
+        if name is not None and not session.run(has_credentials(session.operations, service, question)):
+            own = session.get_cached(lambda _: session.open_store(name))
+            if session.run(has_credentials(own, service, question)):
+                return own
+    return session.operations
+
+
+def _read_parent_name(session: Session) -> str:
+    """The name of the program that has started this one; empty where the system does not report it."""
+    from ....system.files.reading import read_regular_file
+
+    try:
+        return read_regular_file(f"/proc/{session.parent_pid}/comm", 64).decode(errors="replace").strip()
+    except OSError:
+        return ""
+
+
+def _prompt_for_value(session: Session, question: CredentialRequest) -> Secret:
+    """The value to store, typed at the terminal: the tool has standard input."""
+    value = session.prompts.secret(question.prompt)
+    with value.bytes as view:
+        require_single_line(bytes(view), question.tool)
+    return value
+
+
+def _report_failure(
+    session: Session, options: Options, tool: Tool, error: FactoryWagerError, place: str = ""
+) -> ToolReply:
+    from ..helpers.failures import record_failure
+
+    record_failure(options.tool, place, error)
+    reply = tool.failed(error)
+    if not reply.explains:
+        session.output.error(error)
+    return reply
+
+
+def _read_input(session: Session, *, line: bool = False) -> bytes:
+    from ....cli.terminal.secret_input import read_stdin
+
+    with Secret.adopt(read_stdin(session.start_deadline(), line=line)).lease() as view:
+        return bytes(view)

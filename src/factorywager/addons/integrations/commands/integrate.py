@@ -1,0 +1,230 @@
+"""Configure a tool such as git, Docker or npm to get its credentials from the store.
+
+The changes to the tool's configuration files are shown. Plaintext credentials in those files are moved to the store.
+If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to set up only certain hosts, URLs or
+profiles. Run the command again to move credentials that the tool has written since. `--undo` removes the setup and
+writes the stored credentials back, wherever the tool has none of its own.
+
+For the coding agents claude, codex, cursor, gemini and opencode, this adds the `fw mcp` server to the current project.
+The agent can then use the project's secrets without seeing them.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, flag, optional, remaining
+from ....cli.output import escape_text
+from ....cli.project import current
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model.settings import SOCKET, Settings
+from ....model.shell import quote_argument
+from ....model.suggestions import suggest_name
+from ....stores.forwarded.own_store import find_own_store
+from ....system.repositories import find_worktree_root
+from ..registry import AGENTS, INTEGRATION_TOOLS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..setup.integrations import IntegrationOutcome, Integrations
+    from .documents import Integrable, Integrated, IntegratedFile
+
+
+class Options(DryRunOptions):
+    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}")
+    places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
+    undo: bool = flag("--undo", help="remove the setup, and write the credentials back")
+    list: bool = flag("--list", help="list the tools and whether each uses the store")
+
+
+def run(session: Session, options: Options) -> Result[Integrated | list[Integrable]]:
+    if options.list:
+        options.reject_other_options("--list")
+        return _list_tools(session)
+    tool = options.tool
+    if tool not in (*INTEGRATION_TOOLS, *AGENTS):
+        near = suggest_name(tool or "", (*INTEGRATION_TOOLS, *AGENTS))
+        raise ArgumentValueError(
+            "unknown tool" if tool else "specify the tool to configure",
+            hint=f"did you mean `fw integrate {near}`?"
+            if near
+            else f"use one of: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}",
+        )
+    if options.service is not None:
+        raise ArgumentValueError(
+            "--service cannot be used with `fw integrate`, which always uses com.factorywager.helpers",
+            hint="remove --service; to use another service, add --service to the helper command in the tool's "
+            "configuration",
+        )
+    root = None
+    if tool in AGENTS:
+        root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
+    session.allow_protected()
+    integrations = _open_integrations(session, tool, root)
+    if options.undo:
+        if options.places:
+            raise ArgumentValueError(
+                "--undo applies to the whole tool, not to individual hosts or profiles",
+                hint=f"run `fw integrate {tool} --undo`",
+            )
+        outcome = session.run(integrations.undo(tool))
+        for name, reason in outcome.omitted:
+            session.output.warning(escape_text(f"cannot write {name} back: {reason}"))
+        return _build_result(tool, options, outcome)
+    outcome = session.run(integrations.integrate(tool, options.places))
+    result = _build_result(tool, options, outcome)
+    for warning in outcome.warnings:
+        session.output.warning(escape_text(warning))
+    usual = session.providers.choice(Settings.current())
+    if session.other_store is not None and session.other_store != usual.find_name(session.operations.terms()):
+        session.output.warning(
+            f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.other_store} in its "
+            f"environment"
+        )
+    return result
+
+
+def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
+    from ..setup.integrations import Integrations
+
+    own = find_own_store(session.settings, create=bool(tool))  # under `fw ssh`, the setup must outlast the connection
+    return Integrations(
+        session.operations if own is None else session.get_cached(lambda _: session.open_store(own)),
+        int(time.time()),
+        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
+        store=session.other_store,
+        accept=make_unverified_prompt(session, tool),
+        root=root,
+    )
+
+
+def _find_project(session: Session) -> str | None:
+    with suppress(FactoryWagerError):  # there is none, or its files are wrong
+        return current.project(session).root
+    return None
+
+
+def _find_checkout() -> str:
+    """An agent's files outlast a manifest that `fw import --undo` has removed."""
+    return find_worktree_root(os.getcwd()) or os.getcwd()
+
+
+def make_unverified_prompt(session: Session, tool: str) -> Callable[[str], bool]:
+    """Ask a person whether a login may move although the tool cannot show that it gets it."""
+
+    def accept(login: str) -> bool:
+        why = (
+            f"Cannot verify that {tool} can read {escape_text(login)}, "
+            "because the store must be unlocked interactively."
+        )
+        return session.at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
+
+    return accept
+
+
+def describe_verifications(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list[str]:
+    """The logins that the tool has got from the store, a line for each way in which it asks."""
+    ways: dict[tuple[str, bool], list[str]] = {}
+    for each in outcome.asked:
+        ways.setdefault((escape_text(each.command), each.answered), []).append(escape_text(each.login))
+    lines = []
+    for (command, answered), names in ways.items():
+        logins = ", ".join(names)
+        if dry_run:
+            lines.append(f"would verify that `{command}` gets {logins}, and change nothing if it does not")
+        elif answered:
+            lines.append(f"verified that `{command}` gets {logins} from the store")
+        else:
+            lines.append(f"did not verify that {tool} gets {logins}: the store must be unlocked interactively")
+    return lines
+
+
+def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:
+    files: list[IntegratedFile] = [
+        {"path": each.path, "difference": each.difference(back=options.undo)} for each in outcome.files
+    ]
+    lines = [escape_text(line) for file in files for line in (file["path"], *file["difference"])]
+    if not files:
+        notes = [f"{tool} is already set up"]
+    elif options.undo:
+        done = options.tense(f"restored the {tool} configuration", f"restore the {tool} configuration")
+        notes = [
+            f"{done}{', without the credentials named above' if outcome.omitted else ''}; secrets remain in the store"
+        ]
+    elif tool in AGENTS:
+        notes = [f"{options.tense('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]
+    else:
+        notes = [
+            options.tense(
+                f"{tool} now gets its credentials from the store",
+                f"configure {tool} to get its credentials from the store",
+            )
+        ]
+    notes += [
+        f"{options.tense('moved', 'move')} {escape_text(name)} from plaintext to the store" for name in outcome.stored
+    ]
+    notes += [f"{escape_text(name)} had another value, which its history keeps" for name in outcome.replaced]
+    notes += [f"{options.tense('wrote', 'write')} {escape_text(name)} back in plaintext" for name in outcome.restored]
+    notes += describe_verifications(tool, outcome, options.dry_run)
+    if outcome.entry:
+        store = f"--store {quote_argument(options.store)} " if options.store else ""
+        line = f"fw set {store}--service com.factorywager.helpers {quote_argument(escape_text(outcome.entry))}"
+        notes.append(f"no credentials are stored for it yet; run `{line}`")
+    if outcome.advice:
+        notes.append(escape_text(outcome.advice))
+    return Result(
+        lambda: {
+            "tool": tool,
+            "files": files,
+            "stored": [*outcome.stored],
+            "restored": [*outcome.restored],
+            "omitted": [name for name, _ in outcome.omitted],
+            "asked": [
+                {"login": each.login, "command": each.command, "answered": each.answered} for each in outcome.asked
+            ],
+            "undone": options.undo,
+            "dry_run": options.dry_run,
+        },
+        text="\n".join(lines) or None,
+        note=notes,
+    )
+
+
+def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
+    from ..setup.agents import check_server
+    from ..setup.states import list_integration_states
+
+    root = _find_project(session)
+    found = list_integration_states(root=root or _find_checkout())
+    try:
+        recorded = session.run(_open_integrations(session).list_recorded())
+    except FactoryWagerError as error:
+        recorded = []
+        session.output.warning(f"cannot list the integrations in other projects: {error.message}")
+    here = {each.tool: each for each in found}
+    found += [here[tool]._replace(path=path, integrated=True) for tool, path in recorded if path != here[tool].path]
+    found = [each for each in found if root or each.integrated or each.tool not in AGENTS]
+    if any(each.tool in AGENTS and each.integrated for each in found):
+        try:
+            session.run(check_server(os.environ))
+        except FactoryWagerError as error:
+            session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
+            found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
+    rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), each.path) for each in found]
+    return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
+
+
+def _describe_state(tool: str, integrated: bool, startable: bool) -> str:
+    if not integrated:
+        return "no"
+    if startable:
+        return "yes"
+    return (
+        "yes, but the MCP server does not start" if tool in AGENTS else "yes, but its credential helper is not in PATH"
+    )

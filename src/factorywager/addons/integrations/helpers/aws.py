@@ -1,0 +1,58 @@
+"""The ``credential_process`` of AWS's command line and SDKs.
+
+A value is what ``aws configure export-credentials`` prints, or the lines of a profile in ~/.aws/credentials.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+
+from ....errors import AuthenticationError, CorruptError, FactoryWagerError
+from ....stores.aws.stored_key import HINT, parse_credential_fields
+from .request import CredentialRequest, FoundCredential, ToolReply
+
+
+def reads(words: Sequence[str]) -> bool:
+    return False
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    profile = words[0] if words else environment.get("AWS_PROFILE") or "default"
+    return CredentialRequest("aws", "get", (profile,), required=True)
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    text = found.value.reveal() if found and found.value else ""
+    said = parse_keys(text)
+    if not said.get("AccessKeyId") or not said.get("SecretAccessKey"):
+        raise CorruptError("the value does not contain AWS credentials", hint=HINT)
+    expires = said.get("Expiration")
+    if expires and _is_past(expires):
+        # botocore would take them, and then report that refreshing did not help
+        raise AuthenticationError(
+            "the AWS session credentials have expired", hint="store new credentials under this name"
+        )
+    return ToolReply(json.dumps({"Version": 1, **said}).encode() + b"\n")
+
+
+def parse_keys(text: str) -> dict[str, str]:
+    """The credential that a value has, by the keys of the answer."""
+    return {name: value for name, value in parse_credential_fields(text).items() if name != "Region"}
+
+
+def _is_past(text: str) -> bool:
+    from datetime import UTC, datetime
+
+    try:
+        moment = datetime.fromisoformat(text)
+    except ValueError:
+        raise CorruptError(
+            "the AWS credentials have an invalid expiration time",
+            hint="use an RFC 3339 timestamp, for example 2030-01-31T12:00:00Z",
+        ) from None
+    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)) <= datetime.now(UTC)
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    return ToolReply(b"", error.exit_status)

@@ -1,0 +1,80 @@
+"""Cargo's credential providers, protocol version 1 (cargo 1.74 and later).
+
+Cargo speaks in lines of JSON: this program greets, cargo asks once, and closes its end after the answer.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model import Secret
+from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+
+GREETING: Final = b'{"v":[1]}\n'
+
+# crates.io has two indexes, and one token
+_CRATES_IO: Final = ("https://github.com/rust-lang/crates.io-index", "sparse+https://index.crates.io/")
+
+
+def reads(words: Sequence[str]) -> bool:
+    return True
+
+
+def options(data: bytes) -> Sequence[str]:
+    """The words behind this program's name in cargo's configuration; cargo passes them within the request."""
+    return [str(each) for each in _parse_request(data).get("args", ())]
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    said = _parse_request(data)
+    index = str(said.get("registry", {}).get("index-url", ""))
+    if not index:
+        raise ArgumentValueError("invalid cargo request: no registry specified")
+    places = ("crates.io", index) if index in _CRATES_IO else (index, index.removeprefix("sparse+").rstrip("/"))
+    kind = said.get("kind")
+    if kind == "get":
+        return CredentialRequest("cargo", "get", places)
+    if kind == "logout":
+        return CredentialRequest("cargo", "erase", places)
+    if kind != "login":
+        return _error({"kind": "operation-not-supported"})
+    token, page = said.get("token"), said.get("login-url")
+    value = Secret(require_single_line(str(token).strip().encode(), "cargo")) if token else None
+    return CredentialRequest("cargo", "store", places, value=value, prompt=f"Token from {page or places[0]}")
+
+
+def _parse_request(data: bytes) -> dict[str, Any]:
+    try:
+        said = json.loads(data)
+    except ValueError:
+        said = None
+    if not isinstance(said, dict) or said.get("v") != 1:
+        raise ArgumentValueError("invalid cargo request: expected version 1 of the credential provider protocol")
+    return said
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    if found is None:
+        return _error({"kind": "not-found"})
+    if question.act != "get" or found.value is None:
+        return _json_reply({"Ok": {"kind": "login" if question.act == "store" else "logout"}})
+    with found.value.bytes as view:
+        token = require_single_line(bytes(view), "cargo").decode()
+    # "never" would start this program for each request, a hundred times while `cargo publish` waits
+    return _json_reply({"Ok": {"kind": "get", "token": token, "cache": "session", "operation_independent": True}})
+
+
+def _json_reply(document: Mapping[str, Any]) -> ToolReply:
+    return ToolReply(json.dumps(document).encode() + b"\n")
+
+
+def _error(what: Mapping[str, Any]) -> ToolReply:
+    return _json_reply({"Err": what})
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    causes = [error.hint] if error.hint else []
+    return _error({"kind": "other", "message": str(error), "caused-by": causes})._replace(explains=True)

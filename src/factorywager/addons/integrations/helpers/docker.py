@@ -1,0 +1,93 @@
+"""The Docker credential helper protocol, also used by podman, skopeo and buildah (docker-credential-helpers,
+``client/``).
+
+Three fixed messages have a meaning for callers, and any other text is an error. Docker itself treats an error as
+"not found" anyway.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model import Secret
+from .request import CredentialRequest, FoundCredential, ToolReply
+
+# docker-credential-helpers, credentials/error.go
+_NOT_FOUND: Final = "credentials not found in native keychain"
+_NO_SERVER: Final = "no credentials server URL"
+_NO_USER: Final = "no credentials username"
+
+# Docker Hub is known by the first, and podman calls it the last.
+_HUB: Final = ("https://index.docker.io/v1/", "index.docker.io", "docker.io")
+
+
+def reads(words: Sequence[str]) -> bool:
+    return not words or words[-1] != "version"
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    act = words[-1] if words else ""
+    if act == "list":
+        return CredentialRequest("docker", "list")
+    if act == "store":
+        return _parse_store_request(data)
+    if act == "version":
+        version = sys.modules[__name__.partition(".")[0]].__dict__["__version__"]
+        return ToolReply(f"docker-credential-factorywager (factorywager) {version}\n".encode())
+    if act not in ("get", "erase"):
+        raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
+    server = data.decode("utf-8", "surrogateescape").strip()
+    if not server:
+        return _error_reply(_NO_SERVER)
+    return CredentialRequest("docker", "get" if act == "get" else "erase", _registry_aliases(server), None, sole=True)
+
+
+def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:
+    try:
+        said: dict[str, Any] = json.loads(data)
+        server, user, value = (str(said.get(name) or "") for name in ("ServerURL", "Username", "Secret"))
+    except (ValueError, AttributeError):
+        said = {}
+    if not said:  # outside of the handler: the error of `json` holds the text, and with it the secret
+        raise ArgumentValueError("invalid Docker request: no credentials provided")
+    if not server:
+        return _error_reply(_NO_SERVER)
+    if not user:
+        return _error_reply(_NO_USER)
+    return CredentialRequest("docker", "store", _registry_aliases(server), user, Secret(value), sole=True)
+
+
+def _registry_aliases(server: str) -> tuple[str, ...]:
+    """The server as docker writes it, then without scheme and version: docker has several spellings for a registry."""
+    bare = server.partition("://")[2] or server
+    bare = bare.rstrip("/")
+    for version in ("/v1", "/v2"):
+        bare = bare.removesuffix(version)
+    return tuple(dict.fromkeys((server, bare, *(_HUB if bare in _HUB else ()))))
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    if question.act == "list":
+        return ToolReply(_encode_json(dict(found.users) if found else {}))
+    if question.act != "get":
+        return ToolReply()
+    if found is None or found.value is None:
+        return _error_reply(_NOT_FOUND)
+    server = question.places[0]
+    return ToolReply(_encode_json({"ServerURL": server, "Username": found.user, "Secret": found.value.reveal()}))
+
+
+def _encode_json(document: Mapping[str, str]) -> bytes:
+    return json.dumps(document).encode() + b"\n"
+
+
+def _error_reply(sentence: str) -> ToolReply:
+    return ToolReply(sentence.encode() + b"\n", 1)
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    return _error_reply(str(error))

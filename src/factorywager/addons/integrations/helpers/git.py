@@ -1,0 +1,185 @@
+"""Git's credential helpers: gitcredentials(7), git-credential(1).
+
+A value is the password; further lines are attributes as git writes them (``password_expiry_utc=…``,
+``oauth_refresh_token=…``), and ``authtype=Bearer`` for a token that is not sent as a password.  No password that git
+takes has two lines, and git-credential-libsecret keeps the same form.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
+from ....model import Secret
+from ....model.named_tuple import NamedTuple
+from .request import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
+
+# The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
+_TOKEN_USER: Final = "x-access-token"  # noqa: S105
+
+# Capabilities, from git 2.46 on.  With the second one git returns to a helper what it has answered for itself.
+_BEARERS: Final = "authtype"
+_STATE: Final = "state"
+_CAPABILITIES: Final = f"version 0\ncapability {_BEARERS}\ncapability {_STATE}\n".encode()
+_ANSWERED_STATE: Final = "factorywager:answered"
+_ATTRIBUTES: Final = ("authtype", "password_expiry_utc", "oauth_refresh_token")
+# What stands beside a token in the user's place, as GitHub and Gitea take it.
+_FILLERS: Final = ("", "x-oauth-basic")
+_MIN_TOKEN_LENGTH: Final = 20  # characters of such a token; GitHub's and Gitea's have 40 and more
+_MAX_LINE_LENGTH: Final = 65_535  # bytes of a line, with its key (git's credential.c reads into LARGE_PACKET_MAX)
+
+
+class _Credential(NamedTuple):
+    """A value, read."""
+
+    password: bytes
+    attributes: Mapping[str, bytes]
+
+    @classmethod
+    def read(cls, secret: Secret) -> _Credential:
+        with secret.bytes as view:
+            password, *rest = bytes(view).split(b"\n")
+        attributes = {}
+        for each in rest:
+            key, mark, value = each.partition(b"=")
+            name = key.decode("ascii", "replace")
+            if not mark or name not in _ATTRIBUTES:
+                raise CorruptError(
+                    "the value has multiple lines, which git does not support",
+                    hint="store a single-line value under this name",
+                )
+            attributes[name] = value
+        if secret.expires is not None and "password_expiry_utc" not in attributes:
+            attributes["password_expiry_utc"] = str(int(secret.expires.timestamp())).encode()
+        return cls(password, attributes)
+
+    def is_covered_by(self, stored: _Credential) -> bool:
+        """Whether the stored credential has everything that this one has."""
+        return self.password == stored.password and all(
+            stored.attributes.get(name) == value for name, value in self.attributes.items()
+        )
+
+
+def is_token(user: str | None) -> bool:
+    """Whether a token stands in the user's place: lists, errors and the audit log would show it in an entry's name."""
+    if user is None or len(user) < _MIN_TOKEN_LENGTH or "@" in user:
+        return False
+    from ....formats.names import may_be_secret
+
+    return may_be_secret(user)
+
+
+def normalize_account(user: str, password: str) -> tuple[str, str]:
+    """The user and the password under which the store has a login.
+
+    A token beside a filler becomes the password for any user: servers that take it as the one take it as the other.
+    """
+    return ("", user) if password in (*_FILLERS, user) and is_token(user) else (user, password)
+
+
+def reads(words: Sequence[str]) -> bool:
+    return not words or words[-1] != "capability"
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    act = words[-1] if words else ""
+    if act == "capability":
+        return ToolReply(_CAPABILITIES)
+    if act not in ("get", "store", "erase"):
+        return ToolReply()  # gitcredentials(7): a helper ignores operations that it does not know
+    said = _parse_attributes(data)
+    places, user = _places(said), said.get("username")
+    if act == "get":
+        return CredentialRequest("git", "get", places, user, form=said.get("capabilities", ""), hidden=is_token(user))
+    return _build_store_request(places, user, said) if act == "store" else _build_erase_request(places, user, said)
+
+
+def _parse_attributes(data: bytes) -> dict[str, str]:
+    """The attributes; of one that comes several times, the last."""
+    said: dict[str, str] = {}
+    for each in data.decode("utf-8", "surrogateescape").split("\n"):
+        key, mark, value = each.removesuffix("\r").partition("=")  # as git's own helpers read it
+        if not mark:
+            continue
+        said[key] = value
+        if key == "capability[]":
+            said["capabilities"] = f"{said.get('capabilities', '')} {value}"
+        if key == "state[]" and value == _ANSWERED_STATE:
+            said["answered"] = value
+    return said
+
+
+def _places(said: Mapping[str, str]) -> tuple[str, ...]:
+    """The path, if git names one (credential.useHttpPath), then those above it, then the host."""
+    if "protocol" not in said or ("host" not in said and "path" not in said):
+        raise ArgumentValueError(
+            "invalid git request: expected a protocol and a host or path",
+            hint="let git call this helper: run `fw integrate git`",
+        )
+    root = f"{said['protocol']}://{said.get('host', '')}"
+    url = f"{root}/{said.get('path', '').strip('/')}"
+    return list_url_prefixes(url) if said.get("host") else (url,)
+
+
+def _build_store_request(
+    places: tuple[str, ...], user: str | None, said: Mapping[str, str]
+) -> CredentialRequest | ToolReply:
+    user, password = normalize_account(user or "", said.get("credential") or said.get("password", ""))
+    if not password or said.get("ephemeral") == "1":
+        return ToolReply()
+    if "answered" in said:
+        return ToolReply()  # it came from the store, which need not be opened to see that
+    lines = [password, *(f"{name}={said[name]}" for name in _ATTRIBUTES if said.get(name))]
+    value = Secret("\n".join(lines).encode("utf-8", "surrogateescape"))
+    new = _Credential.read(value)
+    question = CredentialRequest(
+        "git", "store", places, user, value, lambda stored: new.is_covered_by(_Credential.read(stored))
+    )
+    return question._replace(hidden=is_token(user))
+
+
+def _build_erase_request(places: tuple[str, ...], user: str | None, said: Mapping[str, str]) -> CredentialRequest:
+    password = said.get("credential") or said.get("password", "")
+    if user:
+        user, password = normalize_account(user, password)
+    if not password:
+        return CredentialRequest("git", "erase", places[:1], user)
+    refused = Secret(password.encode("utf-8", "surrogateescape"))
+    wanted = _Credential.read(refused).password
+    question = CredentialRequest(
+        "git", "erase", places, user, refused, lambda stored: _Credential.read(stored).password == wanted
+    )
+    return question._replace(hidden=is_token(user))
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    if found is None or found.value is None:
+        return ToolReply()
+    password, attributes = _Credential.read(found.value)
+    known = question.form.split()
+    lines: list[tuple[str, bytes]] = []
+    if _STATE in known:
+        lines = [("capability[]", _STATE.encode()), ("state[]", _ANSWERED_STATE.encode())]
+    if "authtype" in attributes:
+        if _BEARERS not in known:
+            raise CorruptError(
+                "this token uses `authtype`, which requires git 2.46 or later",
+                hint="update git, or store a password instead",
+            )
+        # Without the first line, git 2.46 and later would ask to store a credential that has no password.
+        lines += [("capability[]", _BEARERS.encode()), ("authtype", attributes["authtype"]), ("credential", password)]
+    else:
+        if question.user is None:
+            lines.append(("username", (found.user or _TOKEN_USER).encode()))
+        lines.append(("password", password))
+    lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
+    made = [key.encode() + b"=" + require_single_line(value, "git") for key, value in lines]
+    if max(map(len, made)) > _MAX_LINE_LENGTH:
+        raise CorruptError(f"the value exceeds git's limit of {_MAX_LINE_LENGTH:,} bytes")
+    return ToolReply(b"\n".join(made) + b"\n")
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    # Without it git would ask the next helper, then the user; it ignores the status.
+    return ToolReply(b"quit=1\n", error.exit_status)

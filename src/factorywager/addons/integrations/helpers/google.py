@@ -1,0 +1,48 @@
+"""The executable source of Google's external accounts: another provider's token, which Google exchanges."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ....errors import ArgumentValueError, FactoryWagerError
+from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+
+_SAML: Final = "urn:ietf:params:oauth:token-type:saml2"
+_JWT: Final = "urn:ietf:params:oauth:token-type:jwt"
+
+
+def reads(words: Sequence[str]) -> bool:
+    return False
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    name = words[0] if words else environment.get("GOOGLE_EXTERNAL_ACCOUNT_AUDIENCE", "")
+    if not name:
+        raise ArgumentValueError(
+            "no secret name specified",
+            hint="add the name after `google` in the `command` field of the credentials file",
+        )
+    kind = environment.get("GOOGLE_EXTERNAL_ACCOUNT_TOKEN_TYPE") or _JWT
+    return CredentialRequest("google", "get", (name,), required=True, form=kind)
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    secret = found.value if found else None
+    token = b""
+    if secret is not None:
+        with secret.bytes as view:
+            token = require_single_line(bytes(view), "google-auth")
+    field = "saml_response" if question.form == _SAML else "id_token"
+    made = {"version": 1, "success": True, "token_type": question.form, field: token.decode()}
+    if secret is not None and secret.expires is not None:
+        made["expiration_time"] = int(secret.expires.timestamp())
+    return ToolReply(json.dumps(made).encode() + b"\n")
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    # Status 0: google-auth would show standard output in its exception, and not this message.  It reads standard error
+    # as part of the answer.
+    said = {"version": 1, "success": False, "code": error.code, "message": str(error)}
+    return ToolReply(json.dumps(said).encode() + b"\n", explains=True)

@@ -1,0 +1,129 @@
+"""A tool's `CredentialRequest`, the store's `FoundCredential`, and the `ToolReply` that is sent back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from types import MappingProxyType
+from typing import Final, Literal, TypeAlias
+
+from ....errors import CorruptError
+from ....model import Secret
+from ....model.named_tuple import NamedTuple
+
+RequestAction: TypeAlias = Literal["get", "store", "erase", "list"]
+
+_PLAIN: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+")
+
+
+class CredentialRequest(NamedTuple):
+    """One request of a tool.
+
+    Attributes:
+        tool: whose entries are meant: the first part of their names.
+        act: what to do with the entry.
+        places: hosts, URLs or profiles, the most exact first; `store` writes the first.
+        user: whose credential; ``None`` if the tool names none, and empty if this tool's entries have no users.
+        value: what to store, or the only value to erase; ``None`` erases any, and has the user asked for what to store.
+        same: whether a stored value is equivalent to ``value``; ``None`` compares them whole.
+        sole: a place has one user at a time: storing another one's credential replaces the first's.
+        required: the tool has no answer for "there is none", so that this is an error.
+        form: a parameter of the answer's form: a version, or the tool's capabilities.
+        prompt: the question to the user.
+        cut: the tool shows only the beginning of a place that is longer.
+        hidden: the user may be a secret, so that no name with it is asked for or shown.
+    """
+
+    tool: str
+    act: RequestAction
+    places: tuple[str, ...] = ()
+    user: str | None = ""
+    value: Secret | None = None
+    same: Callable[[Secret], bool] | None = None
+    sole: bool = False
+    required: bool = False
+    form: str = ""
+    prompt: str = ""
+    cut: bool = False
+    hidden: bool = False
+
+
+class FoundCredential(NamedTuple):
+    """The store's answer; for `store` and `erase`, a confirmation.
+
+    Attributes:
+        user: empty for a credential that any user may present.
+        value: of `get`.
+        users: of `list`, by place.
+    """
+
+    user: str = ""
+    value: Secret | None = None
+    users: Mapping[str, str] = MappingProxyType({})
+
+
+class ToolReply(NamedTuple):
+    """The reply to a tool: standard output and the exit status.
+
+    Attributes:
+        explains: the tool shows the error that the data names, so that none is written to standard error.
+    """
+
+    data: bytes = b""
+    status: int = 0
+    explains: bool = False
+
+
+def entry_name(tool: str, place: str, user: str = "") -> str:
+    """The name of an entry: ``git:https://alice@example.com/team``, ``aws:default``."""
+    scheme, mark, rest = place.partition("://")
+    if not mark:
+        scheme, rest = "", place
+    if user and not _PLAIN.issuperset(user):
+        from urllib.parse import quote
+
+        user = quote(user, safe="")
+    return f"{tool}:{scheme}{mark}{user}{'@' if user else ''}{rest}"
+
+
+def parse_entry_name(tool: str, name: str) -> tuple[str, str] | None:
+    """The place and the user of an entry's name, or ``None`` if it is not one of this tool's."""
+    if not name.startswith(f"{tool}:"):
+        return None
+    scheme, mark, rest = name[len(tool) + 1 :].partition("://")
+    if not mark:
+        scheme, rest = "", name[len(tool) + 1 :]
+    host, slash, path = rest.partition("/")
+    user, _, host = host.rpartition("@")
+    if "%" in user:
+        from urllib.parse import unquote
+
+        user = unquote(user)
+    return f"{scheme}{mark}{host}{slash}{path}", user
+
+
+def list_url_prefixes(url: str) -> tuple[str, ...]:
+    """A URL without its trailing slashes, then each above it, then its host alone: the most exact place first."""
+    scheme, mark, path = url.partition("://")
+    places = []
+    while path := path.rstrip("/"):
+        places.append(f"{scheme}{mark}{path}")
+        path = path.rpartition("/")[0]
+    return tuple(places)
+
+
+def require_single_line(value: bytes, reader: str) -> bytes:
+    """A value for a protocol of lines.
+
+    Args:
+        reader: the program that reads it, for the error.
+
+    Raises:
+        CorruptError: it would not arrive as it is.
+    """
+    for character, name in ((b"\n", "newline"), (b"\r", "carriage return"), (b"\0", "NUL byte")):
+        if character in value:
+            raise CorruptError(
+                f"the value contains a {name}, which {reader} does not allow",
+                hint="store a single-line value under this name",
+            )
+    return value

@@ -1,0 +1,47 @@
+"""The credentials helpers of Terraform and OpenTofu.  They take every failure for "there is none"."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model import Secret
+from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+
+
+def reads(words: Sequence[str]) -> bool:
+    return len(words) > 1 and words[-2] == "store"
+
+
+def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
+    act, host = words[-2:] if len(words) > 1 else ("", "")
+    if act == "get":
+        return CredentialRequest("terraform", "get", (host,))
+    if act == "forget":
+        return CredentialRequest("terraform", "erase", (host,))
+    if act != "store":
+        raise ArgumentValueError("invalid Terraform request: expected get, store or forget, followed by a host")
+    try:
+        said: Any = json.loads(data)
+        token = said["token"]
+    except (ValueError, KeyError, TypeError):
+        token = None
+    if not isinstance(token, str) or not token or len(said) > 1:
+        raise ArgumentValueError("invalid Terraform request: expected a JSON object with only a token")
+    return CredentialRequest("terraform", "store", (host,), value=Secret(token))
+
+
+def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    if question.act != "get":
+        return ToolReply()
+    if found is None or found.value is None:
+        return ToolReply(b"{}\n")
+    with found.value.bytes as view:
+        token = require_single_line(bytes(view), "an HTTP header").decode()
+    return ToolReply(json.dumps({"token": token}).encode() + b"\n")
+
+
+def failed(error: FactoryWagerError) -> ToolReply:
+    return ToolReply(b"", error.exit_status)

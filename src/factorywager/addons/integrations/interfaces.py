@@ -1,0 +1,141 @@
+"""Protocols that describe the modules in `helpers` (`Tool`) and in `setup` (`Integrable`), for type checking."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from re import Pattern
+
+    from ...errors import FactoryWagerError
+    from ...flow import Flow
+    from .helpers.request import CredentialRequest, FoundCredential, ToolReply
+    from .setup.change import Exists, LoginCall, ToolChange, ToolLogin
+    from .setup.logins import StoredLogins
+
+
+class Tool(Protocol):
+    """What each module in `helpers` defines. Its functions are pure."""
+
+    def reads(self, words: Sequence[str]) -> bool:
+        """Whether the tool writes to standard input in a call with these arguments; it is not read in any other."""
+
+    def question(
+        self, words: Sequence[str], data: bytes, environment: Mapping[str, str]
+    ) -> CredentialRequest | ToolReply:
+        """The tool's question, or at once the answer, if that needs no store.
+
+        Args:
+            words: the arguments.
+            data: standard input.
+
+        Raises:
+            ArgumentValueError: the request is not in the tool's protocol.
+        """
+
+    def answer(self, question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+        """The store's answer in the tool's form; ``None``: the store was asked, and there is no such entry.
+
+        Raises:
+            CorruptError: the protocol cannot carry the value.
+        """
+
+    def failed(self, error: FactoryWagerError) -> ToolReply:
+        """The tool's form of the answer that the store could not be asked."""
+
+
+class GreetingTool(Tool, Protocol):
+    """A tool that waits for a greeting, then writes a line, and then waits for the answer."""
+
+    @property
+    def GREETING(self) -> bytes:  # noqa: N802 - a constant
+        """The greeting."""
+
+    def options(self, data: bytes) -> Sequence[str]:
+        """The options of ``factorywager helper`` that the tool passes within its line."""
+
+
+class ForwardingTool(Tool, Protocol):
+    """A tool that may forward a prompt from someone else, as ssh does for a server."""
+
+    def is_own(self, question: CredentialRequest, program: str) -> bool:
+        """Whether the question is that of the program which passes it on."""
+
+
+class Integrable(Protocol):
+    """What each module in `setup` defines. Each is also a `HasSetting` or a `FindsSetting`."""
+
+    @property
+    def PROGRAM(self) -> str:  # noqa: N802 - a constant
+        """The program of ours that the tool starts."""
+
+    def paths(self, environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+        """The tool's files, in the order in which they are changed: our setting comes before a credential leaves.
+
+        Args:
+            home: the user's directory; for one of `AGENTS`, the project's.
+        """
+
+    def change(
+        self, paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str
+    ) -> ToolChange:
+        """The change that makes the tool ask the store.
+
+        Args:
+            texts: of the files; ``None`` for one that is not there.
+            places: the hosts, URLs or profiles that are meant; none for the tool's default.
+            program: the path of `PROGRAM`.
+
+        Raises:
+            ConflictError: the files have a different arrangement in its place.
+            CorruptError: a file is not in the form that the tool writes.
+            ArgumentValueError: the tool has no such place.
+        """
+
+    def revert(
+        self, paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins
+    ) -> Flow[Sequence[str | None]]:
+        """The files without our setting, and with the stored credentials wherever the tool has none of its own.
+
+        A setting that is not understood, such as a helper with options, is left in place.
+        """
+
+    def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+        """Ways for the tool itself to get a login, the best first.
+
+        That is its own program, if it prints logins and needs no network for that; then the program that its files
+        start, read there as the tool reads it, with the tool's question.
+
+        Args:
+            texts: of the files, as `change` has made them.
+        """
+
+
+class HasSetting(Protocol):
+    """A tool whose setup is visible in one line."""
+
+    @property
+    def SETTING(self) -> Pattern[str]:  # noqa: N802 - a constant
+        """Finds that line in any of its files."""
+
+
+class FindsSetting(Protocol):
+    """A tool whose setup cannot be recognized by one pattern."""
+
+    def find_setting(self, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+        """The file that makes the tool use the store."""
+
+
+class LayeredIntegration(Integrable, Protocol):
+    """A tool that also has settings outside of its `paths`."""
+
+    def plan_change(
+        self,
+        paths: Sequence[str],
+        texts: Sequence[str | None],
+        places: Sequence[str],
+        program: str,
+        environment: Mapping[str, str],
+    ) -> Flow[ToolChange]:
+        """Read those settings, and return the `change` that takes them into account."""

@@ -1,0 +1,32 @@
+"""The supported tools and their modules: one in `helpers` to answer a tool, and one in `setup` to configure it."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Final, cast
+
+if TYPE_CHECKING:
+    from .interfaces import Integrable, Tool
+
+INTEGRATION_TOOLS: Final = (
+    *("git", "docker", "aws", "kubectl", "cargo", "terraform", "ansible"),
+    *("npm", "pnpm", "pip", "uv", "ssh", "google", "bazel"),
+)
+# coding agents, which are set up for one project
+AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")
+# npm asks no program, pip and uv ask `factorywager-keyring`, and ssh asks `askpass`
+HELPER_TOOLS: Final = (*(tool for tool in INTEGRATION_TOOLS if tool not in ("npm", "pip", "uv", "ssh")), "askpass")
+
+
+def helper(name: str) -> Tool:
+    """The module that answers a tool."""
+    return cast("Tool", import_module(f".helpers.{name}", __package__))
+
+
+def integration(name: str) -> Integrable:
+    """The module that sets a tool up, or the agent."""
+    if name in AGENTS:
+        from .setup.agents import AgentIntegration
+
+        return AgentIntegration(name)
+    return cast("Integrable", import_module(f".setup.{name}", __package__))

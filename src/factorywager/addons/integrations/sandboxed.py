@@ -1,0 +1,56 @@
+"""Credentials for tools in the sandbox, which cannot reach the store.
+
+A tool gets the placeholder of the project's secret that has a rule for its server.  The user's other logins stay out of
+reach, so the sandbox can do no more through a credential helper than through its environment.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from urllib.parse import urlsplit
+
+from ...detection.login import strip_login
+from ...errors import AccessDeniedError
+from ...model.settings import BROKER
+
+
+def find_placeholder(places: Sequence[str], source: str = "") -> str:
+    """Return the placeholder for a tool's server.
+
+    Args:
+        places: the URLs or hosts that the tool named, the most exact first.
+        source: the name of the tool's own entry, for the hint.
+
+    Raises:
+        AccessDeniedError: no secret has a rule for the server.
+        UnavailableError: the broker does not respond.
+    """
+    from ...project.manifest.compiled import Manifest
+    from ..broker.status_client import fetch_status
+    from .placeholders import parse_server
+
+    server = parse_server(places[0])
+    host, _, port = server.partition(":")
+    path = urlsplit(places[0]).path if "://" in places[0] else ""
+    status = fetch_status(os.environ[BROKER])
+    declarations = Manifest(status["manifest"]).declarations
+    found = [
+        (
+            path.startswith(rule.path.partition("*")[0].rstrip("/")),
+            ".git" in rule.path or not rule.path,
+            str(placeholder),
+        )
+        for name, placeholder in status["placeholders"].items()
+        if name in declarations
+        for rule in declarations[name].requests
+        if rule.matches_server(host, int(port) if port.isdigit() else 443) and not rule.parameter
+    ]
+    if not found:
+        origin = f'from = "{strip_login(source)}" and ' if source else ""
+        raise AccessDeniedError(
+            f"the sandbox has no credentials for {server}: none of the project's secrets has a rule for it",
+            hint=f'outside the sandbox, declare a secret with {origin}requests = ["{server}/**"], run `fw allow`, '
+            "and restart the sandbox",
+        )
+    return max(found, key=lambda each: each[:2])[2]

@@ -1,0 +1,75 @@
+"""Ansible: a vault password client for each label, in the user's configuration."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ....flow import Flow
+from ..helpers.request import entry_name
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    expand_home,
+    expect_output,
+    find_section,
+    insert_below,
+    setting_conflict_error,
+)
+from .logins import StoredLogins
+
+PROGRAM: Final = "factorywager-client"
+SETTING: Final = re.compile(rf"^[^#;\n]*{PROGRAM}", re.MULTILINE)
+
+_OTHER: Final = re.compile(r"^\s*(vault_identity_list|vault_password_file)\s*=", re.MULTILINE)
+# on one line, without a comment behind it
+_LIST: Final = re.compile(r"^[ \t]*vault_identity_list[ \t]*=([^;\r\n]*)(?=\r?$)(?!\r?\n[ \t]+\S)", re.MULTILINE)
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """The user's file; the variable may also name its folder."""
+    path = expand_home(environment.get("ANSIBLE_CONFIG") or "~/.ansible.cfg", home)
+    inside = f"{path.rstrip('/')}/ansible.cfg"
+    return (inside if exists(inside) else path,)
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    text = texts[0] or ""
+    wanted = {label: f"{label}@{program}" for label in places or ("default",)}
+    entry = entry_name("ansible", next(iter(wanted)))
+    if there := _LIST.search(text):
+        said = [each.strip() for each in there[1].split(",") if each.strip()]
+        if any(each.startswith(f"{label}@") and each != one for each in said for label, one in wanted.items()):
+            raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
+        more = [one for one in wanted.values() if one not in said]
+        if more:
+            text = f"{text[: there.start(1)]} {', '.join([*said, *more])}{text[there.end(1) :]}"
+        return ToolChange((text,), entry=entry)
+    if _OTHER.search(text):
+        raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
+    line = f"vault_identity_list = {', '.join(wanted.values())}"
+    at = find_section(text, "defaults")
+    after = append_block(text, f"[defaults]\n{line}\n") if at is None else insert_below(text, at, line)
+    return ToolChange((after,), entry=entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    yield from ()
+    text = texts[0] or ""
+    if not (there := _LIST.search(text)):
+        return texts
+    if others := [each.strip() for each in there[1].split(",") if each.strip() and PROGRAM not in each]:
+        return (f"{text[: there.start(1)]} {', '.join(others)}{text[there.end(1) :]}",)
+    return (drop_lines(text, lambda line: line.rstrip("\n") == there[0]),)
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    label = login.entry.removeprefix("ansible:")
+    said = _LIST.search(texts[0] or "")
+    clients = dict(each.strip().split("@", 1) for each in said[1].split(",") if "@" in each) if said else {}
+    return (LoginCall((clients[label], "--vault-id", label), expect_output(login.value)),)

@@ -1,0 +1,194 @@
+"""AWS: ``credential_process`` of a profile.  Keys of the same profile would win over it, so they go to the store."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from ....errors import ArgumentValueError
+from ....flow import Flow
+from ..helpers import aws as helper
+from ..helpers.request import entry_name
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    expand_home,
+    insert_below,
+    setting_conflict_error,
+)
+from .logins import StoredLogins
+
+PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(r"^[ \t]*credential_process\s*[=:].*factorywager", re.MULTILINE)
+
+_TOKEN, _OLD_TOKEN = "aws_session_token", "aws_security_token"
+_KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", _TOKEN, _OLD_TOKEN)
+_OTHER_SOURCES: Final = (
+    *("credential_process", "credential_source", "role_arn", "sso_session", "sso_start_url"),
+    "web_identity_token_file",
+    "login_session",  # of `aws login`, which botocore asks first
+)
+_PROFILE: Final = re.compile(r"[\w.@+:/ -]+")
+_HELPER_ARGUMENTS: Final = " helper aws "
+_OWN: Final = re.compile(r'credential_process\s*[=:].*factorywager[.\w]*"? helper aws ("[^"]+"|\S+)')
+_FIELDS: Final = ("AccessKeyId", "SecretAccessKey", "SessionToken")  # in the order of `_KEYS`
+_WORD: Final = re.compile(r'"([^"]*)"|(\S+)')
+# Without them botocore would ask the network for what a profile lacks.
+_OFFLINE: Final = {
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": None,
+    "AWS_CONTAINER_CREDENTIALS_FULL_URI": None,
+}
+_UNKNOWN: Final = (2, 252)  # "Invalid choice", in the versions 1 and 2 of the command line
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    return (
+        expand_home(environment.get("AWS_CONFIG_FILE") or "~/.aws/config", home),
+        expand_home(environment.get("AWS_SHARED_CREDENTIALS_FILE") or "~/.aws/credentials", home),
+    )
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    config, credentials = texts
+    values: dict[str, str] = {}
+    entry = None
+    for profile in places or _profiles(texts):
+        if not _PROFILE.fullmatch(profile):
+            raise ArgumentValueError("invalid AWS profile name")
+        section = "default" if profile == "default" else f"profile {profile}"
+        process = f"credential_process = {_quote_word(program)}{_HELPER_ARGUMENTS}{_quote_word(profile)}"
+        own = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
+        # botocore merges the two files, and takes [profile default] for [default]
+        merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
+        for path, lines in zip(paths, merged, strict=True):
+            if any(_key(line) in _OTHER_SOURCES and line not in own for line in lines):
+                raise setting_conflict_error(
+                    path, f"profile {profile} already gets its credentials from another source"
+                )
+        credentials, found = _without_keys(credentials, profile)
+        if not found:
+            config, found = _without_keys(config, section)
+        name = entry_name("aws", profile)
+        if found:
+            values[name] = _join_keys(found)
+        if not own:
+            entry = entry if found else name
+            config = _add_lines(config, section, process)
+    return ToolChange((config, credentials), values, entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    config, credentials = texts
+    for section, line in _walk(texts[0]):
+        if not (own := _OWN.fullmatch(line.strip())):
+            continue
+        profile, name = section.removeprefix("profile "), entry_name("aws", own[1].strip('"'))
+        others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
+        if any(_key(each) in (*_KEYS, *_OTHER_SOURCES) for each in others):
+            continue
+        if (value := (yield from logins.read(name, multiline=True))) is None:
+            continue
+        stored = helper.parse_keys(value)
+        keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
+        if not keys:
+            logins.omit(name, "its value does not contain AWS credentials")
+        elif logins.was_elsewhere(name, paths[1]):
+            config = _add_lines(config, section, *keys)
+        else:
+            credentials = _add_lines(credentials, profile, *keys)
+    return config and drop_lines(config, lambda line: _OWN.fullmatch(line.strip())), credentials
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    profile = login.entry.removeprefix("aws:")
+    keys = helper.parse_keys(login.value)
+    section = "default" if profile == "default" else f"profile {profile}"
+    processes = (line.partition("=")[2] for line in _lines(texts[0], section) if _key(line) == "credential_process")
+
+    def shows(said: str) -> bool:
+        answer = json.loads(said)
+        return all(answer.get(name) == keys.get(name) for name in _FIELDS)
+
+    own = ("aws", "configure", "export-credentials", "--profile", profile, "--format", "process")
+    return (
+        LoginCall(own, shows, environment=_OFFLINE, unknown=_UNKNOWN),
+        *(LoginCall([quoted or word for quoted, word in _WORD.findall(process)], shows) for process in processes),
+    )
+
+
+def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
+    """The profiles whose keys are in the files, and no other source; else those that ask the store, or the default."""
+    config, credentials = texts
+    sections = [section for text in (credentials, config) for section, _ in _walk(text) if section]
+    plain, asking = [], []
+    for profile in dict.fromkeys(section.removeprefix("profile ") for section in sections):
+        own = _lines(config, "default" if profile == "default" else f"profile {profile}")
+        keys = {_key(line) for line in [*_lines(credentials, profile), *own]}
+        if any(_HELPER_ARGUMENTS in line for line in own):
+            asking.append(profile)
+        if any(_is_own(line, profile) for line in own):
+            keys.remove("credential_process")
+        if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHER_SOURCES) and _PROFILE.fullmatch(profile):
+            plain.append(profile)
+    return plain or asking or ("default",)
+
+
+def _is_own(line: str, profile: str) -> bool:
+    found = _OWN.fullmatch(line.strip())
+    return found is not None and found[1].strip('"') == profile
+
+
+def _join_keys(lines: Sequence[str]) -> str:
+    """A profile's lines as one value.  botocore prefers the token under its old name, which SAML tools still write."""
+    keys = {_key(line): line.strip() for line in lines}
+    if old := keys.pop(_OLD_TOKEN, None):
+        keys[_TOKEN] = _TOKEN + old[len(_OLD_TOKEN) :]
+    return "".join(f"{line}\n" for line in keys.values())
+
+
+def _quote_word(word: str) -> str:
+    """A word as botocore splits the command: like a shell, without variables."""
+    return f'"{word}"' if " " in word else word
+
+
+def _key(line: str) -> str:
+    return re.split("[=:]", line)[0].strip().lower()
+
+
+def _walk(text: str | None) -> Iterator[tuple[str, str]]:
+    """Each line, with the section that it is in."""
+    section = ""
+    for line in (text or "").splitlines(keepends=True):
+        if found := re.match(r"\s*\[\s*(.+?)\s*\]", line):
+            section = " ".join(found[1].replace('"', "").replace("'", "").split())
+        yield section, line
+
+
+def _lines(text: str | None, section: str) -> list[str]:
+    return [line for at, line in _walk(text) if at == section]
+
+
+def _without_keys(text: str | None, section: str) -> tuple[str | None, list[str]]:
+    """The text without the keys of a section, and their lines."""
+    kept: list[str] = []
+    found: list[str] = []
+    for at, line in _walk(text):
+        (found if at == section and _key(line) in _KEYS else kept).append(line)
+    return ("".join(kept) if found else text), found
+
+
+def _add_lines(text: str | None, section: str, *lines: str) -> str:
+    """The text with more lines below the section's head.  A line that is indented further would continue ours."""
+    indent = next((line[: -len(line.lstrip())] for line in _lines(text, section)[1:] if line.strip()), "")
+    added = "\n".join(indent + line for line in lines)
+    for number, (at, _) in enumerate(_walk(text)):
+        if at == section:
+            return insert_below(text or "", number, added)
+    return append_block(text, f"[{section}]\n{added}\n")

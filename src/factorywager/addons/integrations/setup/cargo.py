@@ -1,0 +1,145 @@
+"""Cargo: one more provider.  Cargo asks the last one first, and keeps the one that reads its variables and its file.
+
+The tokens that ``cargo login`` has written into that file go to the store.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import tomllib
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ....errors import ArgumentValueError, CorruptError
+from ....flow import Flow
+from ....formats.toml_editing import write_string
+from ..helpers.request import entry_name
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    drop_lines,
+    find_section,
+    insert_below,
+    setting_conflict_error,
+)
+from .logins import StoredLogins
+
+PROGRAM: Final = "cargo-credential-factorywager"
+SETTING: Final = re.compile(rf"^[^#\n]*{PROGRAM}", re.MULTILINE)
+
+_KEY: Final = "global-credential-providers"
+_PROVIDER: Final = "credential-provider"
+_DEFAULT: Final = re.compile(rf"""{_KEY}\s*=\s*\[\s*["']cargo:token["'],?\s*\]""")
+_OWN: Final = re.compile(rf"""(?:(,)|(?<=\[))\s*["'][^"'\n]*{PROGRAM}["'](\s*,)?""")  # an element of a list
+_PATH: Final = re.compile(rf"/[\w/.+@%:,-]*/{PROGRAM}")  # cargo takes what follows a space for an option
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    directory = environment.get("CARGO_HOME") or f"{home}/.cargo"
+    # cargo prefers those without an ending
+    return tuple(old if exists(old := f"{directory}/{name}") else f"{old}.toml" for name in ("config", "credentials"))
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    if places:
+        raise ArgumentValueError(
+            "cargo is set up for all registries at once", hint="run `fw integrate cargo` without further arguments"
+        )
+    text = texts[0] or ""
+    before = _read(text, paths[0])
+    kept, values = _without_tokens(texts[1], paths[1], before)
+    providers = before.get("registry", {}).get(_KEY)
+    tables = {"crates.io": before.get("registry", {}), **before.get("registries", {})}
+    warnings = [
+        f"cargo will not use the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
+        for name, table in tables.items()
+        if isinstance(table, dict) and _PROVIDER in table and PROGRAM not in str(table[_PROVIDER])
+    ]
+    if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
+        if any(PROGRAM in str(each) for each in providers):
+            return ToolChange((texts[0], kept), values, warnings=warnings)
+        raise setting_conflict_error(paths[0], f"{_KEY} is already set")
+    # by its path, as an editor that the desktop has started has a PATH without it
+    provider = program if _PATH.fullmatch(program) else PROGRAM
+    line = f'{_KEY} = ["cargo:token", "{provider}"]'
+    after = append_block(text, f"[registry]\n{line}\n")
+    if providers is not None:
+        after = _DEFAULT.sub(lambda _: line, text)
+    elif "registry" in before:
+        lines = text.splitlines()
+        start = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
+        if start is None:
+            raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
+        after = insert_below(text, start, line)
+    wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
+    if _read(after, paths[0]) != wanted:
+        raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
+    return ToolChange((after, kept), values, warnings=warnings)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    text, kept = texts
+    config, tokens = _read(text or "", paths[0]), _read(kept or "", paths[1])
+    names = yield from logins.list_names("cargo")
+    for table, index in _find_registries(config).items():
+        there = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
+        spellings = (entry_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/")))
+        name = next((each for each in spellings if each in names), None)
+        if name and "token" not in (there or {}) and (token := (yield from logins.read(name))) is not None:
+            line = f"token = {write_string(token)}"
+            headers = _spell_table(table)
+            at = next((at for each in headers if (at := find_section(kept or "", each)) is not None), None)
+            kept = append_block(kept, f"[{headers[0]}]\n{line}\n") if at is None else insert_below(kept or "", at, line)
+    _read(kept or "", paths[1])
+    text = _OWN.sub(lambda found: "" if found[1] is None or found[2] is None else ",", text or "")
+    return drop_lines(text, lambda line: text != texts[0] and _DEFAULT.fullmatch(line.strip())), kept
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    index = login.entry.removeprefix("cargo:")
+    program, *options = str(_read(texts[0] or "", paths[0])["registry"][_KEY][-1]).split()
+    registry = {"index-url": "sparse+https://index.crates.io/" if index == "crates.io" else index}
+    request = {"v": 1, "registry": registry, "kind": "get", "operation": "read", "args": options}
+
+    def shows(said: str) -> bool:
+        return bool(json.loads(said.splitlines()[-1])["Ok"]["token"] == login.value)
+
+    return (LoginCall((program, "--cargo-plugin"), shows, f"{json.dumps(request)}\n"),)
+
+
+def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:
+    """The index of each registry that asks the global providers, by the path of its table."""
+    known: dict[tuple[str, ...], str] = {} if _PROVIDER in config.get("registry", {}) else {("registry",): "crates.io"}
+    for name, said in config.get("registries", {}).items():
+        if isinstance(said, dict) and "index" in said and _PROVIDER not in said:
+            known["registries", name] = str(said["index"])
+    return known
+
+
+def _spell_table(table: tuple[str, ...]) -> list[str]:
+    return [".".join(table), *(f'registries."{name}"' for name in table[1:])]
+
+
+def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:
+    """The file of tokens without those of registries whose index is known, and these tokens."""
+    known = {each: index for table, index in _find_registries(config).items() for each in _spell_table(table)}
+    values, left, place = {}, [], None
+    for line in (text or "").splitlines(keepends=True):
+        if header := re.match(r"\s*\[\s*(.+?)\s*\]", line):
+            place = known.get(header[1])
+        if place is not None and re.match(r"\s*token\s*=", line):
+            values[entry_name("cargo", place)] = str(_read(line, path)["token"])
+        else:
+            left.append(line)
+    return ("".join(left) if values else text), values
+
+
+def _read(text: str, path: str) -> dict[str, Any]:
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError:
+        raise CorruptError(f"{path} is not valid TOML", hint="fix the file, then try again") from None

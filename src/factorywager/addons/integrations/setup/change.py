@@ -1,0 +1,187 @@
+"""The types and text-editing helpers that the integrations share.
+
+`ToolChange` holds the new texts of a tool's files. `LoginCall` is a command that makes the tool print a login, which
+shows that it gets the login from the store before the old copy is lost.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+from shlex import quote
+from types import MappingProxyType
+from typing import Any, Final, TypeAlias
+
+from ....errors import ConflictError, CorruptError, NotFoundError
+from ....model.named_tuple import NamedTuple
+
+Exists: TypeAlias = Callable[[str], bool]
+
+# How a program begins that several tools may share: it goes with the last of them.
+SHARED_SCRIPT_HEADER: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"
+SCRIPT_HEADER: Final = "#!/bin/sh\n"
+
+
+class ToolChange(NamedTuple):
+    """
+    Attributes:
+        texts: of the files, in the order of `Integrable.paths`; ``None`` for one that is not there and stays so.
+        values: what leaves the files for the store, by the names of its entries.
+        entry: the entry without which the tool fails from now on, if it is not among ``values``.
+        passwords: what leaves the files too, by service and user, for `tools.passwords`.
+        advice: a step for the user, because no file of the tool can set it.
+        warnings: settings that override ours; shown even if no file changes.
+    """
+
+    texts: Sequence[str | None]
+    values: Mapping[str, str] = MappingProxyType({})
+    entry: str | None = None
+    passwords: Mapping[tuple[str, str], str] = MappingProxyType({})
+    advice: str | None = None
+    warnings: Sequence[str] = ()
+
+
+def expand_home(path: str, home: str) -> str:
+    """A path from a variable whose tool reads ``~`` in it."""
+    return home + path[1:] if path == "~" or path.startswith("~/") else path
+
+
+def split_path_list(paths: str, environment: Mapping[str, str]) -> list[str]:
+    """The paths of a variable that has several: on Windows, which alone has ``APPDATA``, semicolons part them."""
+    return [path for path in paths.split(";" if environment.get("APPDATA") else ":") if path]
+
+
+def build_launcher(path: str, text: str | None, program: str, beginning: str = SCRIPT_HEADER) -> str:
+    """The file at the path by which a tool starts our program: a script, and on Windows a copy of the program.
+
+    The script also finds a program that was installed anew elsewhere, as with another version of Python.
+
+    Raises:
+        NotFoundError: the program is no executable that could be copied.
+    """
+    if not path.endswith(".exe"):
+        name = program.rpartition("/")[2]
+        return f'{beginning}program={quote(program)}\n[ -x "$program" ] || program={name}\nexec "$program" "$@"\n'
+    if text is None:
+        from ....system.files.exchange import read_if_exists
+        from ....system.files.reading import FileKind
+
+        # an installer's launcher has the path of its Python, so it works under any name and in any directory
+        launcher = read_if_exists(os.path.realpath(program), FileKind("an executable", 16 << 20))
+        if not is_executable(launcher):
+            raise NotFoundError(f"executable not found: {path}", hint=f"copy {program} to that path, then try again")
+        return (launcher or b"").decode("utf-8", "surrogateescape")
+    return text
+
+
+def is_executable(content: bytes | None) -> bool:
+    """Whether it is a program for Windows, and not a text."""
+    return content is not None and content.startswith(b"MZ") and b"\0" in content
+
+
+def append_block(text: str | None, block: str) -> str:
+    """A text with more lines at its end; the same one if it has them already."""
+    text = text or ""
+    if block in text:
+        return text
+    return f"{text}{'' if not text or text.endswith(chr(10)) else chr(10)}{block}"
+
+
+def insert_below(text: str, number: int, line: str) -> str:
+    """A text with one more line below the one of this number."""
+    lines = text.splitlines(keepends=True)
+    head = lines[number] if lines[number].endswith("\n") else f"{lines[number]}\n"
+    return "".join([*lines[:number], head, f"{line}\n", *lines[number + 1 :]])
+
+
+def drop_lines(text: str, unwanted: Callable[[str], object]) -> str:
+    """An INI or TOML text without some lines, and without the header of a section that only they were in."""
+    kept = []
+    for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
+        lines = section.splitlines(keepends=True)
+        left = [line for line in lines if not unwanted(line)]
+        if left != lines and re.fullmatch(r"[ \t]*\[[^]]*\]\s*", "".join(left)):
+            left = left[1:]
+        kept += left
+    return "".join(kept)
+
+
+def find_section(text: str, section: str) -> int | None:
+    """The number of a section's first line in an INI file; a comment may stand behind it."""
+    form = re.compile(rf"\s*\[{re.escape(section)}\]")
+    return next((at for at, line in enumerate(text.splitlines()) if form.match(line)), None)
+
+
+def parse_json_object(text: str | None, path: str) -> dict[str, Any]:
+    """The JSON object in a file; an empty one if there is no file.
+
+    Raises:
+        CorruptError: the file holds something else.
+    """
+    import json
+
+    try:
+        document: Any = json.loads(text) if text and text.strip() else {}
+    except ValueError:
+        document = None
+    if not isinstance(document, dict):
+        raise CorruptError(f"{path} does not contain a valid JSON object", hint="fix the file, then try again")
+    return document
+
+
+def format_json_like(document: Mapping[str, Any], like: str | None) -> str:
+    """JSON as docker and terraform write it, with the indentation of the former text."""
+    import json
+
+    _, _, first = (like or "").partition("\n")
+    indent = first[: len(first) - len(first.lstrip(" \t"))] or "\t"
+    return json.dumps(document, indent=indent, ensure_ascii=False) + ("\n" if like and like.endswith("\n") else "")
+
+
+def setting_conflict_error(path: str, what: str) -> ConflictError:
+    """The error for a file that has a different arrangement in the place of ours."""
+    return ConflictError(f"cannot update {path}: {what}", hint="change or remove that setting, then try again")
+
+
+class ToolLogin(NamedTuple):
+    """A login for a tool.
+
+    Attributes:
+        entry: the entry's name; of a password, the host.
+        value: as the store has it.
+        user: of a password; the names of entries have theirs.
+    """
+
+    entry: str
+    value: str
+    user: str = ""
+
+
+class LoginCall(NamedTuple):
+    """A program that prints a login, and needs no network for that.
+
+    Attributes:
+        argv: the program, by its path or its name, and its arguments.
+        shows: whether a text that it has printed is the login; any error that reading it raises means no.
+        given: its standard input.
+        environment: its variables, besides the user's; ``None`` takes one away.
+        unknown: the exit statuses of versions that do not know this call.
+        name: what people read in the place of the arguments.
+        hint: what to do if it does not print the login.
+        checks: whether it shows only that the tool takes its changed file, so that the next call has to get the login.
+    """
+
+    argv: Sequence[str]
+    shows: Callable[[str], bool]
+    given: str = ""
+    environment: Mapping[str, str | None] = MappingProxyType({})
+    unknown: Collection[int] = ()
+    name: str = ""
+    hint: str = ""
+    checks: bool = False
+
+
+def expect_output(value: str) -> Callable[[str], bool]:
+    """For a program that prints a value, and at most the end of a line behind it."""
+    return lambda said: said.rstrip("\r\n") == value.rstrip("\r\n")

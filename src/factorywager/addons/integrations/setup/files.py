@@ -1,0 +1,142 @@
+"""Locate, read and atomically replace the configuration files of tools."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
+
+from ....errors import ConflictError, PlatformError, UnavailableError
+from ....flow import Flow
+from ....model.home import user_home
+from ....system.files.descriptor import FileErrors
+from ....system.files.exchange import FileDraft, read_if_exists
+from ....system.files.private import make_public_directory, remove
+from ....system.files.reading import FileKind
+from ....system.files.writing import check_can_write
+from ....system.processes import find_program
+from .. import registry
+from .change import ToolChange, is_executable
+from .difference import format_diff
+
+if TYPE_CHECKING:
+    from ..interfaces import FindsSetting, HasSetting, Integrable, LayeredIntegration
+
+CONFIGURATION_FILE: Final = FileKind("a configuration file", 16 << 20, FileErrors(hints={ConflictError: "try again"}))
+
+
+class ChangedFile(NamedTuple):
+    """A file of a tool, before and after; ``None`` where there is none."""
+
+    path: str
+    before: bytes | None
+    after: bytes | None
+
+    def difference(self, *, back: bool = False) -> list[str]:
+        """See `difference.format_diff`; of a change that is taken ``back``, the values that return are hidden."""
+        if is_executable(self.after or self.before):
+            return [f"{'+' if self.after else '-'} (a copy of the FactoryWager launcher)"]
+        before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
+        return format_diff(after, before, "+-") if back else format_diff(before, after)
+
+
+def plan_change(
+    module: Integrable,
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    """The change of a tool's files, given its settings elsewhere if it has any."""
+    if hasattr(module, "plan_change"):
+        return (yield from cast("LayeredIntegration", module).plan_change(paths, texts, places, program, environment))
+    return module.change(paths, texts, places, program)
+
+
+def read_text(path: str) -> str | None:
+    """Return a tool's file, or ``None`` if there is none."""
+    raw = read_if_exists(path, CONFIGURATION_FILE)
+    return None if raw is None else raw.decode("utf-8", "surrogateescape")
+
+
+def list_changes(before: Mapping[str, str | None], after: Mapping[str, str | None]) -> list[ChangedFile]:
+    """Return the files whose texts differ."""
+    return [
+        ChangedFile(
+            path, *(None if text is None else text.encode("utf-8", "surrogateescape") for text in (before[path], new))
+        )
+        for path, new in after.items()
+        if new != before[path]
+    ]
+
+
+def find_setting(tool: str, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+    """Return the first file that makes the tool use the store, also if it was set up by hand."""
+    module = registry.integration(tool)
+    if hasattr(module, "find_setting"):
+        return cast("FindsSetting", module).find_setting(paths, texts)
+    setting = cast("HasSetting", module).SETTING
+    found = (path for path, text in zip(paths, texts, strict=True) if setting.search((text or "").lstrip("\ufeff")))
+    return next(found, None)
+
+
+def make_draft(path: str) -> FileDraft:
+    """The new version of a file, while it is written."""
+    return FileDraft(path, f"{path}.factorywager", CONFIGURATION_FILE)
+
+
+def check_writable(files: Sequence[ChangedFile]) -> None:
+    """Refuse what `write_change` would refuse, as far as that can be known."""
+    for each in files:
+        if each.before is not None:
+            make_draft(each.path).check_writable(each.after or b"")
+        elif each.after is not None:
+            check_can_write(each.path, CONFIGURATION_FILE.failures, makes_directories=True)
+
+
+def write_change(change: ChangedFile) -> None:
+    """Put one version of a file in the other's place, in one step."""
+    path, before, after = change
+    if before == after:
+        return
+    if after is None:
+        remove(path, CONFIGURATION_FILE.failures)
+        return
+    draft = make_draft(path)
+    if before is None:
+        make_public_directory(os.path.dirname(path))
+        draft.write(after, 0o700 if after.startswith(b"#!") else 0o600)
+        draft.place()
+    else:
+        draft.write(after)
+        draft.swap(before)
+
+
+def require_in_path(program: str, environment: Mapping[str, str]) -> str:
+    """The path of one of our programs, as other programs find it.
+
+    Raises:
+        PlatformError: they would not.
+    """
+    try:
+        return find_program(program, environment)
+    except PlatformError:
+        from ....model.installation import format_global_install_hint
+
+        raise PlatformError(
+            f"{program} is not in PATH, so other tools cannot start it",
+            hint=f"{format_global_install_hint()}; then try again",
+        ) from None
+
+
+def tool_paths(tool: str, environment: Mapping[str, str] = os.environ, root: str | None = None) -> list[str]:
+    """The tool's files; of links, what they lead to, so that a link stays one.
+
+    Args:
+        root: the project's directory, for a tool that is set up for one project.
+    """
+    home = root or user_home()
+    if home is None:
+        raise UnavailableError("no home directory found")
+    return [os.path.realpath(path) for path in registry.integration(tool).paths(environment, home, os.path.lexists)]

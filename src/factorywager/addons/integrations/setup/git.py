@@ -1,0 +1,278 @@
+"""Git: a section of its own at the end of the user's configuration (git-config(1), gitcredentials(7)).
+
+What ``git credential-store`` keeps in plain text for the same hosts goes to the store.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+from urllib.parse import quote, unquote
+
+from ....errors import ArgumentValueError
+from ....flow import Flow
+from ..helpers.git import normalize_account
+from ..helpers.request import entry_name, parse_entry_name
+from . import git_helpers
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, drop_lines, setting_conflict_error
+from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config
+from .git_helpers import HELPER_KEY, OWN_HELPER, is_default_store, is_own
+from .logins import StoredLogins
+
+PROGRAM: Final = git_helpers.PROGRAM
+SETTING: Final = re.compile(r"^[^#;\n]*\b(?i:helper)\s*=.*factorywager", re.MULTILINE)
+
+# A line of `git credential-store`, which encodes each part (git's builtin/credential-store.c, store_credential_file).
+_LOGIN: Final = re.compile(r"(https?://)([^:@/]+):([^@/]*)@([^/]+)(?:/(.*))?")
+_PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads as it is, but for spaces
+_USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
+# Our helper without options, and the empty value above it.
+_OWN_LINES: Final = re.compile(
+    rf'^(?:[ \t]*helper *= *\n)?[ \t]*helper *= *"?(?:{OWN_HELPER}|[^\n!]*{PROGRAM})"?[ \t]*(?:\n|\Z)', re.MULTILINE
+)
+_HEADER: Final = re.compile(r'[ \t]*\[(?i:credential)(?: +"(.*)")?\]')
+_NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
+_URL: Final = re.compile(r'[a-z][a-z0-9+.-]*://[^\s"\\]+')
+_NO_GIT: Final = (
+    "git is not in PATH, so its other credential helpers could not be listed. Any that were configured "
+    "are now disabled. To undo this, run `fw integrate git --undo`"
+)
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """The file that `git config --global` writes, and the two of `git credential-store`."""
+    if environment.get("APPDATA"):  # git-for-windows, compat/mingw.c, setup_windows_environment
+        shared = environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", "")
+        is_usable = shared and exists(shared) and not shared.lower().endswith("system32")
+        home = environment.get("HOME") or (shared if is_usable else home)
+    others = f"{environment.get('XDG_CONFIG_HOME') or f'{home}/.config'}/git"
+    roaming = f"{environment.get('APPDATA')}/Git"  # git-for-windows, path.c, xdg_config_home_for
+    if environment.get("APPDATA") and not environment.get("XDG_CONFIG_HOME") and exists(f"{roaming}/config"):
+        others = roaming
+    kept = (f"{home}/.git-credentials", f"{others}/credentials")
+    if named := environment.get("GIT_CONFIG_GLOBAL"):
+        return (named, *kept)
+    own = f"{home}/.gitconfig"
+    other = f"{others}/config"
+    return (other if exists(other) and not exists(own) else own, *kept)
+
+
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    if (texts[0] or "").rstrip("\r\n").endswith("\\"):
+        raise setting_conflict_error(paths[0], "the last line ends with a backslash")
+    return change(paths, texts, places, program, (yield from read_config(environment)))
+
+
+def change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    config: GitConfig | None = None,
+) -> ToolChange:
+    text, kept = texts[0] or "", texts[1:]
+    urls = [_normalize_url(place) for place in places]
+    known = config or GitConfig()
+    stay = {} if urls else git_helpers.find_host_helpers(known, paths)
+    # By its path: cron, and what a desktop starts, have a PATH without it.  Earlier versions wrote the name.
+    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN_HELPER
+    sections = {}
+    for url in urls or [""]:
+        is_written = any(_format_section(url, [each]) in text for each in (helper, OWN_HELPER))
+        if not is_written or (config and not any(map(is_own, list_helpers(config.general, url)))):
+            sections[url] = [helper]
+    if sections:
+        sections |= {url: [each.value for each in helpers] for url, helpers in stay.items()}
+        # The empty value disables the helpers above it: git asks all, and stores what it learns in each.
+        text += "\n" if text and not text.endswith("\n") else ""
+        text += "".join(_format_section(*each) for each in sections.items())
+    added = [GitSetting(paths[0], url, HELPER_KEY, each) for url, names in sections.items() for each in ("", *names)]
+    disabled = git_helpers.find_disabled(known, added)
+    for each in disabled:
+        if each.origin == paths[0] and each.value.startswith("store ") and not is_default_store(each, paths):
+            error = setting_conflict_error(paths[0], f"git keeps credentials in a custom file (helper = {each.value})")
+            error.hint = f"move that file's lines to {paths[1]}, remove the helper setting, then try again"
+            raise error
+    values: dict[str, str] = {}
+    left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
+    if not _USER.search(text) and not any(each.key == "credential.username" for each in known.general):
+        text = _pin_default_users(text, values)
+    unused = [
+        url for url in stay if not any(is_default_store(each, paths) for each in list_helpers(known.general, url))
+    ]
+    if not _has_logins(left, urls, unused):
+        disabled = [each for each in disabled if not is_default_store(each, paths)]
+    advice = git_helpers.describe_disabled(disabled) if disabled else None
+    warnings = [f"{warning}; to change that, {fix}" for warning, fix in git_helpers.find_overrides(known, added)]
+    return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    settings = ((yield from read_config(logins.environment)) or GitConfig()).general
+    elsewhere = "".join(
+        _format_section(each.url, [each.value])
+        for each in settings
+        if each.origin != paths[0] and each.key == HELPER_KEY
+    )
+    text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")), elsewhere)
+    kept = list(texts[1:])
+    there: dict[str, str] = {}
+    for each in kept:
+        _without_logins(each, (), (), there, by_path=False)
+    accounts = {name: parse_entry_name("git", name) or ("", "") for name in order if name not in there}
+    lines: dict[tuple[str, str], str] = {}
+    for name, (place, user) in accounts.items():
+        if not any(covers_url(url, place) for url in urls):
+            continue
+        # Plaintext is of use only to `git credential-store`.
+        was_there = logins.was_moved(name) or (logins.moved is None and kept != [None, None])
+        if not was_there and not _uses_store(place, paths, settings):
+            logins.omit(name, "git has no file for it, and will prompt")
+        elif (value := (yield from logins.read(name, multiline=True))) is not None:
+            password, *attributes = value.splitlines()
+            if all(each.startswith(("password_expiry_utc=", "oauth_refresh_token=")) for each in attributes):
+                lines[place, user] = password
+            else:
+                logins.omit(name, "git's credentials file cannot hold such a value")
+    used = [path in logins.changed for path in paths[1:]] if logins.moved else [each is not None for each in kept]
+    at = 1 if used == [False, True] else 0
+    for (place, user), password in lines.items():
+        # A line with a path answers for the host too, and was stored under both names.
+        if not any(each[0].startswith(f"{place}/") and (each[1], lines[each]) == (user, password) for each in lines):
+            scheme, _, rest = place.partition("://")
+            login = f"{quote(user or 'x-access-token', safe='')}:{quote(password, safe='')}"
+            kept[at] = append_block(kept[at], f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
+    return text, *kept
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    url, user = parse_entry_name("git", login.entry) or ("", "")
+    scheme, _, rest = url.partition("://")
+    host, _, path = rest.partition("/")
+    said = {"protocol": scheme, "host": host, "path": path, "username": user}
+    request = "".join(f"{key}={value}\n" for key, value in said.items() if value) + "\n"
+    # An empty GIT_ASKPASS keeps git from starting any other (git's prompt.c).
+    quiet = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": "", "GCM_INTERACTIVE": "never"}
+
+    def shows(said: str) -> bool:
+        return f"password={login.value}" in said.split("\n")
+
+    own = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
+    return (LoginCall(own, shows, request, quiet), LoginCall((PROGRAM, "get"), shows, request))
+
+
+def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[str, list[str], list[str]]:
+    """The text without what `change` added, the URLs that asked the store, and the entries in git's order.
+
+    Args:
+        elsewhere: the helpers of git's other files.
+    """
+    kept, urls, first = "", [], []
+    for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
+        header, lines = _HEADER.match(section), section.splitlines()[1:]
+        url = (header and header[1]) or ""
+        if header and _OWN_LINES.search(section):
+            urls.append(url)
+            kept += drop_lines(_OWN_LINES.sub("\0\n", section), lambda line: line == "\0\n")
+            continue
+        users = {each[1]: name for name in names if (each := parse_entry_name("git", name)) and each[0] == url}
+        chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
+        helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
+        is_copy = helpers and all(each in kept + elsewhere for each in helpers)
+        if urls and chosen and len(users) > 1:  # from `_pin_default_users`
+            first += chosen
+        elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
+            kept += section
+    return kept, urls, sorted(names, key=lambda name: name not in first)
+
+
+def _uses_store(url: str, paths: Sequence[str], settings: Sequence[GitSetting]) -> bool:
+    """Whether git will ask `git credential-store` for a URL, once our lines no longer disable it."""
+    ours = {at - before for at, each in enumerate(settings) if is_own(each) for before in (0, 1)}
+    others = [each for at, each in enumerate(settings) if at not in ours or (each.value and not is_own(each))]
+    return any(is_default_store(each, paths) for each in list_helpers(others, url))
+
+
+def _format_section(url: str, helpers: Sequence[str]) -> str:
+    name = f'credential "{_escape(url)}"' if url else "credential"
+    return "".join([f"[{name}]\n\thelper =\n", *(f"\thelper = {_quote(each)}\n" for each in helpers)])
+
+
+def _escape(text: str) -> str:
+    return text.replace("\\", "\\\\").replace('"', '\\"')
+
+
+def _quote(value: str) -> str:
+    """A value as `git config` writes it."""
+    escaped = _escape(value).replace("\n", "\\n").replace("\t", "\\t")
+    return f'"{escaped}"' if _NEEDS_QUOTES.search(value) else escaped
+
+
+def _pin_default_users(text: str, values: Mapping[str, str]) -> str:
+    """Of several accounts for a place, git takes the first line's if a URL names none; the store keeps no order."""
+    users: dict[str, list[str]] = {}
+    for place, user in filter(None, (parse_entry_name("git", name) for name in values)):
+        users.setdefault(place, []).append(user)
+    for place, (first, *more) in users.items():
+        if more and first:  # a login for any user comes first by itself
+            text = append_block(text, f'[credential "{place}"]\n\tusername = {_quote(first)}\n')
+    return text
+
+
+def _asks_by_path(config: GitConfig) -> bool:
+    """Whether git names the path of every repository (``credential.useHttpPath``)."""
+    values = [each.value for each in config.general if each.key == "credential.usehttppath" and not each.url]
+    return bool(values) and values[-1].lower() in ("true", "yes", "on", "1")
+
+
+def _has_logins(texts: Sequence[str | None], urls: Sequence[str], others: Collection[str]) -> bool:
+    """Whether the files of `git credential-store` still have a login that git can no longer get, such as for SMTP."""
+    return any(
+        any(covers_url(url, line) for url in urls or [""]) and not any(covers_url(url, line) for url in others)
+        for text in texts
+        for line in (text or "").split()
+    )
+
+
+def _without_logins(
+    kept: str | None, urls: Sequence[str], others: Collection[str], values: dict[str, str], by_path: bool
+) -> str | None:
+    """The rest of a file of `git credential-store`; the logins that leave it are added to ``values``.
+
+    Git takes the first of two logins for the same place, and looks into the first file first.  If it asks without a
+    path, it takes one that has a path, too.
+
+    Args:
+        others: the hosts for which git asks another program.
+    """
+    left = []
+    for line in (kept or "").splitlines(keepends=True):
+        login = _LOGIN.fullmatch(line.strip())
+        host = "" if login is None else f"{login[1]}{unquote(login[4])}"
+        if login is None or any(covers_url(each, host) for each in others) or (urls and host not in urls):
+            left.append(line)
+            continue
+        user, password = normalize_account(unquote(login[2]), unquote(login[3]))
+        path = unquote(login[5] or "").strip("/")
+        places = dict.fromkeys((f"{host}/{path}" if path else host, *(() if by_path else (host,))))
+        names = [entry_name("git", place, user) for place in places]
+        if not password or (not user and values.get(names[0], password) != password):
+            left.append(line)  # a second token for any user would have the first one's name
+            continue
+        for name in names:
+            values.setdefault(name, password)
+    return kept if kept is None or len(left) == len(kept.splitlines()) else "".join(left)
+
+
+def _normalize_url(place: str) -> str:
+    url = place.rstrip("/") if "://" in place else f"https://{place}"
+    if not _URL.fullmatch(url):
+        raise ArgumentValueError("expected a host or URL, such as https://example.com")
+    return url

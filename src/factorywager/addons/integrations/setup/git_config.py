@@ -1,0 +1,144 @@
+"""Git's credential settings at every level, as git itself reports them (git-config(1), gitcredentials(7)).
+
+Only git knows all of its files: Apple's git and Git for Windows set their helper in files of their own.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
+
+from ....errors import PlatformError
+from ....flow import Deadline, Flow
+from ....system.processes import Command, RunProcess, find_program
+
+_TIMEOUT: Final = 30.0  # seconds
+_QUERY: Final = ("--includes", "--show-origin", "--null", "--get-regexp", r"^(credential|includeif)\.")
+_NO_MATCH: Final = 1  # exit status
+_COMMAND_LINE_VARIABLES: Final = ("GIT_CONFIG_COUNT", "GIT_CONFIG_PARAMETERS")
+_URL: Final = re.compile(r"(?:([^:/]+)://)?(?:([^/]*)@)?([^/]*)/?(.*?)/*", re.DOTALL)
+_DEFAULT_PORTS: Final = {"https": ":443", "http": ":80"}
+
+
+class GitSetting(NamedTuple):
+    """One line of git's configuration.
+
+    Attributes:
+        origin: the file; empty for a setting from the environment.
+        url: the subsection, as in ``[credential "URL"]``; empty if it applies to every URL.
+        key: section and variable, in lower case: ``credential.helper``.
+    """
+
+    origin: str
+    url: str
+    key: str
+    value: str
+
+
+class GitConfig(NamedTuple):
+    """Settings, in the order in which git reads them.
+
+    Attributes:
+        general: those that apply outside of a repository: the system's and the user's, with their includes.
+        conditional: those of files that ``includeIf`` adds in some repositories.
+        here: all that apply in the current directory and environment.
+    """
+
+    general: Sequence[GitSetting] = ()
+    conditional: Sequence[GitSetting] = ()
+    here: Sequence[GitSetting] = ()
+
+
+def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
+    """Ask git for its settings; ``None`` if git is not installed.
+
+    Raises:
+        PlatformError: git rejects its configuration.
+        DeadlineError: git does not answer.
+    """
+    try:
+        git = find_program("git", environment)
+    except PlatformError:
+        return None
+    here = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
+    outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES} | {
+        "GIT_DIR": os.devnull
+    }
+    general = yield from _list_settings(git, outside)
+    conditional: list[GitSetting] = []
+    pending, seen = _find_includes(general, environment), set()
+    while pending:
+        path = pending.pop()
+        if os.path.realpath(path) not in seen and os.path.isfile(path):
+            seen.add(os.path.realpath(path))
+            found = yield from _list_settings(git, outside, "--file", path)
+            conditional += found
+            pending += _find_includes(found, environment)
+    local = yield from _list_settings(git, here)
+    return GitConfig(*([*map(_resolve_origin, settings)] for settings in (general, conditional, local)))
+
+
+def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> Flow[list[GitSetting]]:
+    done = yield RunProcess(Command([git, "config", *options, *_QUERY], environment), Deadline(_TIMEOUT))
+    if done.status != 0 and (done.status != _NO_MATCH or done.complaint):
+        raise PlatformError(
+            f"cannot read git's configuration: {done.complaint or f'exit status {done.status}'}",
+            hint="fix the error that `git config --list` reports, then try again",
+        )
+    fields = done.output.decode("utf-8", "surrogateescape").split("\0")
+    settings = []
+    for origin, line in zip(fields[:-1:2], fields[1::2], strict=True):
+        name, has_value, value = line.partition("\n")
+        section, _, rest = name.partition(".")
+        url, _, variable = rest.rpartition(".")
+        settings.append(
+            GitSetting(origin.partition(":")[2], url, f"{section}.{variable}", value if has_value else "true")
+        )
+    return settings
+
+
+def _find_includes(settings: Iterable[GitSetting], environment: Mapping[str, str]) -> list[str]:
+    home = environment.get("HOME") or os.path.expanduser("~")
+    return [
+        os.path.join(os.path.dirname(each.origin), home + each.value[1:] if each.value[:2] == "~/" else each.value)
+        for each in settings
+        if each.key == "includeif.path"
+    ]
+
+
+def _resolve_origin(setting: GitSetting) -> GitSetting:
+    """A relative origin, such as ``.git/config``, is relative to the repository's root, and stays as it is."""
+    return setting._replace(origin=os.path.realpath(setting.origin)) if os.path.isabs(setting.origin) else setting
+
+
+def list_helpers(settings: Iterable[GitSetting], url: str) -> list[GitSetting]:
+    """The helpers that git asks for a URL, in order: an empty value resets the list."""
+    helpers: list[GitSetting] = []
+    for each in settings:
+        if each.key == "credential.helper" and covers_url(each.url, url):
+            helpers = [*helpers, each] if each.value else []
+    return helpers
+
+
+def covers_url(pattern: str, url: str) -> bool:
+    """Whether the section for ``pattern`` applies wherever that for ``url`` does (git's ``urlmatch.c``)."""
+    if not pattern or not url:
+        return not pattern
+    (scheme, user, host, path), wanted = _split_url(url), _split_url(pattern)
+    labels, patterns = host.split("."), wanted[2].split(".")
+    return (
+        wanted[0] in ("", scheme)
+        and wanted[1] in ("", user)
+        and (not wanted[2] or host == wanted[2] or (len(labels) == len(patterns) and fnmatchcase(host, wanted[2])))
+        and (not wanted[3] or f"{path}/".startswith(f"{wanted[3]}/"))
+    )
+
+
+def _split_url(url: str) -> tuple[str, str, str, str]:
+    found = _URL.fullmatch(url)
+    assert found is not None  # every part is optional
+    scheme, user, host, path = found.groups("")
+    return scheme.lower(), user, host.lower().removesuffix(_DEFAULT_PORTS.get(scheme.lower(), "")), path

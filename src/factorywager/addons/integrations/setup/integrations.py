@@ -1,0 +1,371 @@
+"""`Integrations`: configures other programs to get their credentials from the store, and undoes that.
+
+A process that is killed leaves every file in one of its two versions. A credential is removed from a file only after
+our setting is in place, and is written back before the setting is removed. So the user, or the next change of the same
+tool's files, can always undo it.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from ....errors import (
+    ArgumentValueError,
+    ConflictError,
+    LockedError,
+    NotFoundError,
+    PlatformError,
+)
+from ....flow import Flow
+from ....model import Ref, Secret
+from ....model.ref import HELPERS
+from ....model.settings import Settings
+from ....operations import Operations
+from ....operations.follow import resolve_references
+from ....records.journal import Journal, Stage
+from ....records.reader import JournalReader
+from ....records.writer import JournalWriter
+from ....stores.abilities import KeepsVersions, Lasting
+from ....stores.provider import is_native
+from .. import registry
+from ..passwords import Passwords
+from .change import LoginCall, ToolLogin
+from .files import (
+    ChangedFile,
+    check_writable,
+    find_setting,
+    list_changes,
+    make_draft,
+    plan_change,
+    read_text,
+    require_in_path,
+    tool_paths,
+    write_change,
+)
+from .logins import Entry, StoredLogins
+from .runs import INTEGRATIONS, IntegrationRecord, encode_run, read_run
+from .undo import Texts, plan_undo, rebuild_files, record_layouts
+from .verification import LoginVerifier, Verification, describe_login
+
+__all__ = ["INTEGRATIONS", "IntegrationOutcome", "IntegrationRecord", "Integrations"]
+
+
+class IntegrationOutcome(NamedTuple):
+    """
+    Attributes:
+        stored: the entries that the files' values went to.
+        entry: the one that the tool needs and the store does not have yet.
+        advice: a step for the user.
+        asked: what the tool was asked for, or would be in a dry run.
+        warnings: settings of the tool that override ours.
+        replaced: those of ``stored`` that had another value.
+        restored: the entries that an undo wrote back to the files.
+        omitted: the others that it would have, with the reason.
+    """
+
+    files: Sequence[ChangedFile]
+    stored: Sequence[str] = ()
+    entry: str | None = None
+    advice: str | None = None
+    asked: Sequence[Verification] = ()
+    warnings: Sequence[str] = ()
+    replaced: Sequence[str] = ()
+    restored: Sequence[str] = ()
+    omitted: Sequence[tuple[str, str]] = ()
+
+
+class Integrations:
+    """
+    Args:
+        operations: on the store that the tools are to ask; it keeps the key of the ledger.
+        now: seconds since 1970.
+        environment: where the tools' own variables are looked up.
+        store: what the tools will have as ``FACTORYWAGER_STORE``, if the environment does not name this store.
+        accept: asked, with a login's name, whether it may move although the store opens only for a person, so that
+            the tool cannot show that it gets it.
+        root: the directory of the project for which one of `registry.AGENTS` is meant.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        now: int,
+        environment: Mapping[str, str] = os.environ,
+        *,
+        store: str | None = None,
+        accept: Callable[[str], bool] = lambda _: False,
+        root: str | None = None,
+    ) -> None:
+        self._operations = operations
+        self._now = now
+        self._environment = environment
+        self._store_named = store
+        self._accept = accept
+        self._root = root
+        self._records = JournalReader.of(operations, INTEGRATIONS)
+
+    def integrate(self, tool: str, places: Sequence[str]) -> Flow[IntegrationOutcome]:
+        """Set a tool up to ask the store; a rehearsal writes nothing.
+
+        The tool has to get each login that leaves its files, and what the store already has for it.  If it does not,
+        files and entries are as before.  The tool uses the login in its files, so that replaces a stored one.
+
+        Raises:
+            ConflictError: its files have another arrangement in the place of ours, or the store has another value
+                and keeps no history.
+            PlatformError: the tool would not find our program, or does not get a login.
+            LockedError: the tool could not be asked.
+            ArgumentValueError: it has no such place, or the store ends with this process.
+        """
+        module = registry.integration(tool)
+        program = require_in_path(module.PROGRAM, self._environment)
+        if not isinstance((yield from self._operations.serving(self._operations.terms())), Lasting):
+            raise ArgumentValueError(
+                f"other tools cannot use the {self._operations.name} store: its contents are lost when this process "
+                f"exits",
+                hint="choose another store with FACTORYWAGER_STORE",
+            )
+        rehearsing = self._operations.caller.rehearsing
+        if not rehearsing:
+            yield from self._recover(tool)
+        paths = tool_paths(tool, self._environment, self._root)
+        before = {path: read_text(path) for path in paths}
+        texts = [before[path] for path in paths]
+        change = yield from plan_change(module, paths, texts, places, program, self._environment)
+        values = {(HELPERS, name): value for name, value in change.values.items()} | {**change.passwords}
+        values = yield from resolve_references(self._operations, values)
+        after = before | {path: new for path, new in zip(paths, change.texts, strict=True) if new != before[path]}
+        files = list_changes(before, after)
+        logins = [_as_login(*each) for each in values.items()]
+        stored = [describe_login(login) for login in logins]
+        there = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
+        missing = change.entry if there is None else None
+        asked: Sequence[Verification] = ()
+        earlier: dict[Entry, str | None] = {}
+        if files:
+            if change.entry and there is not None:
+                logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), there)))
+            calls = {login: module.calls(login, paths, change.texts) for login in logins}
+            asking = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
+            if rehearsing:
+                yield from self._store(values, earlier)
+                yield from self._records.check_writable()
+                check_writable(files)
+                asked = [asking.plan(*each) for each in calls.items()]
+            else:
+                asked = yield from self._move(
+                    tool, paths, before, after, values, earlier, asking, calls, change.warnings
+                )
+        replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
+        advice = change.advice if files else None
+        return IntegrationOutcome(files, stored, missing, advice, asked, change.warnings, replaced)
+
+    def undo(self, tool: str) -> Flow[IntegrationOutcome]:
+        """Remove our setting from a tool's files, and write back its credentials; entries stay.
+
+        A rehearsal writes nothing.
+
+        Raises:
+            NotFoundError: the tool is not set up.
+            ConflictError: our setting has been edited; then all files are left as they are.
+        """
+        ledger = None if self._operations.caller.rehearsing else (yield from self._open_writer())
+        try:
+            paths, runs = tool_paths(tool, self._environment, self._root), []
+            for journal in (yield from self._records.journals()):
+                # other projects stay as they are
+                if journal.items[0].tool == tool and (self._root is None or journal.items[0].path in paths):
+                    runs.append((yield from read_run(self._records, journal)))
+            logins = StoredLogins(self._environment, self._operations)
+            present, undone = yield from plan_undo(tool, paths, runs, logins, (yield from self._records.fingerprints()))
+            files = list_changes(present, undone)
+            if ledger is None:
+                yield from self._records.check_writable()
+                check_writable(files)
+            else:
+                _restore_files(files)
+                yield from ledger.drop(*(run.journal for run in runs))
+        finally:
+            self._close(ledger)
+        if not files:
+            raise NotFoundError(
+                f"nothing to undo: {tool} is not set up in {paths[0]}",
+                hint="run `fw integrate --list` to see what is set up, and where",
+            )
+        omitted = [(_describe(entry), reason) for entry, reason in logins.omitted.items()]
+        return IntegrationOutcome(files, restored=[*map(_describe, logins.values)], omitted=omitted)
+
+    def list_recorded(self) -> Flow[list[tuple[str, str]]]:
+        """Return the tools and files that journals name and that are still set up, such as those of other projects."""
+        try:
+            journals = yield from self._records.journals()
+        finally:
+            self._records.close()
+        found = {}
+        for journal in journals:
+            tool, paths = journal.items[0].tool, [item.path for item in journal.items]
+            if path := find_setting(tool, paths, [*map(read_text, paths)]):
+                found[tool, path] = True
+        return [*found]
+
+    # --- within ---------------------------------------------------------------------------------
+
+    def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
+        """Store what leaves the files.
+
+        Args:
+            earlier: gets the former value of each entry that is written.
+        """
+        for entry, value in values.items():
+            present = yield from self._read(entry)
+            if present == value:
+                continue
+            if present is not None:
+                yield from self._require_history(Ref(*entry))
+            earlier[entry] = present
+            yield from self._write(entry, value)
+
+    def _read(self, entry: Entry) -> Flow[str | None]:
+        if entry[0] != HELPERS:  # what python-keyring's callers ask for, as its command answers them
+            return (yield from Passwords(self._operations).get(*entry))
+        if (value := (yield from self._operations.get(Ref(*entry)))) is None:
+            return None
+        with value.lease() as view:
+            return bytes(view).decode("utf-8", "surrogateescape")
+
+    def _write(self, entry: Entry, value: str | None) -> Flow[object]:
+        passwords = None if entry[0] == HELPERS else Passwords(self._operations)
+        if value is None:
+            return passwords.delete(*entry) if passwords else self._operations.delete(Ref(*entry))
+        secret = Secret(value.encode("utf-8", "surrogateescape"))
+        return passwords.set(*entry, secret) if passwords else self._operations.set(Ref(*entry), secret)
+
+    def _require_history(self, ref: Ref) -> Flow[None]:
+        """Raise unless the store will keep the value that is replaced."""
+        store = yield from self._operations.serving(self._operations.terms())
+        if isinstance(store, KeepsVersions) or (is_native(store.name) and Settings.current().history is not False):
+            return
+        raise self._operations.error(
+            ConflictError,
+            "the stored value differs from the one in the tool's file, and has no history; nothing was changed",
+            ref,
+            hint="delete the stored secret or remove the value from the file, then try again",
+        )
+
+    def _move(
+        self,
+        tool: str,
+        paths: Sequence[str],
+        before: Texts,
+        after: Texts,
+        values: Mapping[Entry, str],
+        earlier: dict[Entry, str | None],
+        asking: LoginVerifier,
+        calls: Mapping[ToolLogin, Sequence[LoginCall]],
+        warnings: Sequence[str],
+    ) -> Flow[list[Verification]]:
+        """Store what leaves the files, write them, and have the tool ask for it; or leave everything as it was."""
+        files = list_changes(before, after)
+        journal: Journal[IntegrationRecord] | None = None
+        ledger = yield from self._open_writer()
+        try:
+            try:
+                prints = ledger.fingerprints
+                layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, prints)
+                yield from self._store(values, earlier)
+                notes = [IntegrationRecord(tool, path, before[path] is None) for path in paths]
+                journal = yield from ledger.begin(notes, encode_run([*values], layouts), self._now)
+                for each in files:
+                    write_change(each)
+                asked = []
+                for login, ways in calls.items():
+                    try:
+                        asked.append((yield from asking.verify(login, ways)))
+                    except LockedError:
+                        if not self._accept(describe_login(login)):
+                            raise
+                        asked.append(asking.plan(login, ways))
+                    except PlatformError as error:
+                        error.hint = "; ".join(warnings) or error.hint  # the likely cause
+                        raise
+                yield from ledger.reach(journal, Stage.DONE)
+                return asked
+            except (Exception, KeyboardInterrupt):
+                if journal is not None:
+                    written = [each for each in files if read_text(each.path) != before[each.path]]
+                    for each in files:
+                        make_draft(each.path).remove()
+                    # Raises if the tool has written a file meanwhile; the entries then stay for `--undo`.
+                    _restore_files([ChangedFile(each.path, each.after, each.before) for each in written])
+                for entry, value in earlier.items():
+                    yield from self._write(entry, value)
+                if journal is not None:
+                    yield from ledger.drop(journal)
+                raise
+        finally:
+            self._close(ledger)
+
+    def _recover(self, tool: str) -> Flow[None]:
+        """Take back what a killed process has left of a change: the tool may never have got its logins."""
+        if not any(map(partial(_is_interrupted, tool), (yield from self._records.journals()))):
+            return
+        ledger = yield from self._open_writer()
+        try:
+            for journal in reversed((yield from ledger.journals())):
+                if not _is_interrupted(tool, journal):
+                    continue
+                run = yield from read_run(self._records, journal)
+                present = {path: read_text(path) for path in run.paths}
+                logins = StoredLogins(self._environment, self._operations)
+                for service, name in run.entries:
+                    yield from logins.read(name, service, multiline=True)
+                rebuilt = yield from rebuild_files(tool, run, present, logins, ledger.fingerprints)
+                # A new file has no credential, and another tool may share it by now.
+                if rebuilt.keys() >= {*run.changed} - {item.path for item in journal.items if item.new}:
+                    _restore_files(list_changes(present, rebuilt))
+                    yield from ledger.drop(journal)
+                else:  # this change completes it, and `--undo` reverts both
+                    yield from ledger.reach(journal, Stage.DONE)
+        finally:
+            self._close(ledger)
+
+    def _open_writer(self) -> Flow[JournalWriter[IntegrationRecord]]:
+        """The ledger, after what a killed process left beside the files has been removed."""
+        ledger = yield from self._records.open_writer()
+        try:
+            for journal in (yield from ledger.journals()):
+                for note in journal.items:
+                    make_draft(note.path).remove()
+        except BaseException:
+            ledger.close()
+            raise
+        return ledger
+
+    def _close(self, ledger: JournalWriter[IntegrationRecord] | None) -> None:
+        self._records.close()
+        if ledger is not None:
+            ledger.close()
+
+
+def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:
+    return journal.unfinished and journal.items[0].tool == tool
+
+
+def _restore_files(files: Sequence[ChangedFile]) -> None:
+    """The credentials return before our setting goes."""
+    for each in reversed(files):
+        make_draft(each.path).remove()
+        write_change(each)
+
+
+def _as_login(entry: Entry, value: str) -> ToolLogin:
+    return ToolLogin(entry[1], value) if entry[0] == HELPERS else ToolLogin(entry[0], value, entry[1])
+
+
+def _describe(entry: Entry) -> str:
+    return describe_login(_as_login(entry, ""))

@@ -1,0 +1,218 @@
+"""kubectl: an ``exec`` plug-in in the place of a user's token or key, in the form in which kubectl writes its file.
+
+Every kubectl since 1.11 knows the protocol `v1beta1`, and only those from 1.22 on know `v1`, which says the same
+(client-go, ``plugin/pkg/client/auth/exec``).
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from ....errors import CorruptError, NotFoundError
+from ....flow import Flow
+from ....model import Secret
+from ..helpers import kubectl as helper
+from ..helpers.request import CredentialRequest, FoundCredential, entry_name
+from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
+from .logins import StoredLogins
+
+PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(r"^[^#\n]*\bcommand: .*factorywager", re.MULTILINE)
+
+_USERS: Final = re.compile(r"^users:\n(?:(?:-| ).*\n?)*", re.MULTILINE)
+_USER: Final = re.compile(
+    r"^( *)- name: (\S+(?: +[^\s#]\S*)*)(?: +#.*)?\n\1  user:(?: \{\})?\n?((?:\1    .*(?:\n|\Z))*)", re.MULTILINE
+)
+_COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
+_EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
+_CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
+_EXEC: Final = re.compile(r"^( *)exec:\n(?:\1 .*(?:\n|\Z))*", re.MULTILINE)
+_PEM: Final = re.compile(r"-----BEGIN .*?-----END [^-]*-----\s*", re.DOTALL)
+_OWN_COMMAND: Final = "command: factorywager"
+_V1_API: Final = re.compile(r"(?<=apiVersion: client\.authentication\.k8s\.io/)v1$", re.MULTILINE)
+# With `--dry-run=client` kubectl reads the user's plug-in and sends nothing.  Google's kubectl also asks the server for
+# its version: nothing can listen at port 0, so it gets no answer, and the token stays here.
+_CHECK: Final = ("create", "configmap", "x", "--dry-run=client", "--output=name", "--server=https://127.0.0.1:0")
+_ARGUMENTS: Final = re.compile(r"^ *args: \[(.*)\]$", re.MULTILINE)
+_WORD: Final = re.compile(r'"(?:\\.|[^"\\])*"|[^\s,]+')
+_INFO: Final = {  # as client-go writes it
+    "kind": "ExecCredential",
+    "apiVersion": "client.authentication.k8s.io/v1beta1",
+    "spec": {"interactive": False},
+}
+_PLUGIN: Final = """exec:
+  apiVersion: client.authentication.k8s.io/v1beta1
+  args: [helper, kubectl, {name}]
+  command: factorywager
+  interactiveMode: IfAvailable
+"""
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """The files of ``KUBECONFIG``, all of which kubectl reads."""
+    if environment.get("APPDATA"):  # on Windows, the first home that has the file (client-go, util/homedir)
+        homes = (environment.get("HOME"), environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", ""))
+        home = next((each for each in homes if each and exists(f"{each}/.kube/config")), home)
+    return split_path_list(environment.get("KUBECONFIG", ""), environment) or [f"{home}/.kube/config"]
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    if all(text is None for text in texts):
+        raise NotFoundError(
+            f"file not found: {paths[0]}", hint="run `kubectl config set-credentials NAME` to create it with a user"
+        )
+    found: dict[str, tuple[int, re.Match[str]]] = {}
+    for at, text in enumerate(texts):
+        for match in _users(text or ""):
+            found.setdefault(match[2].strip("\"'"), (at, match))  # as kubectl: the first file's user counts
+    if not found:
+        error = setting_conflict_error(paths[0], "no users found in kubectl's standard layout")
+        error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
+        raise error
+    values: dict[str, str] = {}
+    written, entry = list(texts), None
+    for name in places or found:
+        if name not in found:
+            raise NotFoundError(
+                f"no user named {name} in {paths[0]}", hint="run `kubectl config get-users` to list the users"
+            )
+        at, user = found[name]
+        indent, _, block = user.groups()
+        plugin, asked = _find_plugin(block)
+        said = _parse_user_fields(block.replace(plugin, ""))
+        has_newer = asked == name and (
+            "token" in said or said.keys() >= {*_EMBEDDED_FIELDS[1:]}
+        )  # from `set-credentials`
+        if (_OWN_COMMAND in block and not has_newer) or not (places or said):
+            written[at] = _use_v1beta1(written[at] or "", block)
+            continue
+        if not said.keys() <= set(_EMBEDDED_FIELDS):
+            if places:
+                raise setting_conflict_error(paths[at], f"user {name} uses an unsupported kind of credentials")
+            continue
+        if said:
+            values[entry_name("kubectl", name)] = _build_credential(said, name, paths[at])
+        else:
+            entry = entry_name("kubectl", name)
+        plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
+        head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
+        before, _, after = (written[at] or "").partition(user[0])
+        written[at] = f"{before}{head}\n{plugin}{after}"
+    if written == list(texts) and not any(_OWN_COMMAND in (text or "") for text in texts):
+        raise setting_conflict_error(paths[0], "no user has an embedded token or key")
+    return ToolChange(written, values, entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    written = list(texts)
+    for at, text in enumerate(texts):
+        for user in _users(text or ""):
+            plugin, name = _find_plugin(user[3])
+            if not plugin:
+                continue
+            block = user[3].replace(plugin, "")
+            if not _parse_user_fields(block).keys() & {*_CREDENTIALS}:
+                fields = yield from _read_fields(entry_name("kubectl", name), logins)
+                block = user[3].replace(
+                    plugin, "".join(f"{user[1]}    {key}: {each}\n" for key, each in fields.items())
+                )
+            head = user[0].removesuffix(user[3])
+            written[at] = (written[at] or "").replace(user[0], head + block if block else f"{head.rstrip()} {{}}\n", 1)
+    return written
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    name = login.entry.removeprefix("kubectl:")
+    users = (user for text in texts for user in _users(text or ""))
+    block = next(user[3] for user in users if user[2].strip("\"'") == name)
+    said = _ARGUMENTS.search(block)
+    words = [json.loads(word) if word[0] == '"' else word for word in _WORD.findall(said[1] if said else "")]
+    program = block.partition("command: ")[2].partition("\n")[0]
+
+    def shows(said: str) -> bool:
+        status = json.loads(said)["status"]
+        parts = ["".join(text.split()) for key, text in status.items() if key != "expirationTimestamp"]
+        whole = "".join(login.value.split())
+        return sum(map(len, parts)) == len(whole) > 0 and all(part in whole for part in parts)
+
+    return (
+        LoginCall(("kubectl", *_CHECK, f"--user={name}"), lambda said: said.startswith("configmap/"), checks=True),
+        LoginCall((program, *words), shows, environment={"KUBERNETES_EXEC_INFO": json.dumps(_INFO)}),
+    )
+
+
+def _parse_user_fields(block: str) -> dict[str, str]:
+    """A user's credentials, by their keys; a comment is no part of a value."""
+    said = {}
+    for line in block.splitlines():
+        key, _, value = line.strip().partition(":")
+        if key and not key.startswith("#"):
+            value = value.strip()
+            quote = value[:1]
+            quoted = quote in ("'", '"') and quote in value[1:]
+            said[key] = value[1 : value.index(quote, 1)] if quoted else _COMMENT.sub("", value)
+    return said
+
+
+def _find_plugin(block: str) -> tuple[str, str]:
+    """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
+    from ....formats.yaml_tree import read_documents
+
+    found = _EXEC.search(block)
+    if found and _OWN_COMMAND in found[0]:
+        plugin = read_documents(found[0], "the kubeconfig")[0]["exec"]
+        words = [str(word) for word in plugin.get("args") or ()]
+        if words[:-1] == ["helper", "kubectl"] and not plugin.get("env"):
+            return found[0], words[-1]
+    return "", ""
+
+
+def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
+    """A stored credential as the fields of a user."""
+    if (value := (yield from logins.read(name, multiline=True))) is None:
+        return {}
+    try:
+        status = json.loads(
+            helper.answer(CredentialRequest("kubectl", "get"), FoundCredential("", Secret(value))).data
+        )["status"]
+    except CorruptError as error:
+        logins.omit(name, error.message)
+        return {}
+    if token := status.get("token"):
+        return {"token": token if re.fullmatch(r"[A-Za-z][\w.+/=~-]{5,}", token) else json.dumps(token)}
+    parts = (status["clientCertificateData"], status["clientKeyData"])
+    return {key: b64encode(part.encode()).decode() for key, part in zip(_EMBEDDED_FIELDS[1:], parts, strict=True)}
+
+
+def _use_v1beta1(text: str, block: str) -> str:
+    """A file whose plug-in of ours every kubectl knows."""
+    return text.replace(block, _V1_API.sub("v1beta1", block)) if _OWN_COMMAND in block else text
+
+
+def _users(text: str) -> Iterator[re.Match[str]]:
+    section = _USERS.search(text)
+    return _USER.finditer(text, *section.span()) if section else iter(())
+
+
+def _build_credential(said: Mapping[str, str], name: str, path: str) -> str:
+    """A token, or a certificate and its key in PEM, as `tools.helpers.kubectl` reads it.
+
+    The key is the last, so that a reference in its place has an end.
+    """
+    if "token" in said:
+        return said["token"]
+    try:
+        texts = [
+            b64decode(said.get(field, ""), validate=True).decode(errors="replace") for field in _EMBEDDED_FIELDS[1:]
+        ]
+    except ValueError:
+        raise CorruptError(
+            f"{path}: the certificate or key of user {name} is not valid base64 of a PEM text",
+            hint="fix the file, then try again",
+        ) from None
+    # kubectl skips the text around the blocks, such as OpenSSL's "Bag Attributes", which can be in any encoding
+    return "".join("".join(_PEM.findall(text)) or text for text in texts)

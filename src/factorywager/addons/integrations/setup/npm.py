@@ -1,0 +1,153 @@
+"""npm: it asks no helper, but reads a global file besides the user's, and `run` can give it another one.
+
+A file of ours lists the moved logins in npm's own form, with references in the place of values.  `run` puts the values
+in.  The user's file keeps a comment where a login was, and nothing that a program could stumble over: a variable there
+stops Yarn 1, and makes pnpm before 11 ignore the whole file, with the company's registry.  The comment alone would not
+do, since `npm config set` and `npm login` write the file anew without any.  Without `run`, npm has no token.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from ....flow import Flow
+from ....model import Ref
+from ....model.home import config_directory
+from ....model.ref import HELPERS
+from ....model.reference import SCHEME, format_reference
+from ....system.processes import python_argv
+from ..helpers.request import entry_name, parse_entry_name
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
+from .logins import StoredLogins
+
+PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(rf"^//\S+={SCHEME}|^[^;#\n]*\$\{{{SCHEME}", re.MULTILINE)
+
+DEFAULT_REGISTRY: Final = "registry.npmjs.org"
+
+_LINE: Final = re.compile(
+    r"^([ \t]*//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE
+)
+# What earlier versions wrote in the place of the value: a variable that is named like the reference.
+_LEGACY_REFERENCE: Final = re.compile(rf"\$\{{({SCHEME}[^${{}}?]+)\?\}}")
+_PRINTENV: Final = "import os, sys; sys.stdout.buffer.write(os.fsencode(os.environ[sys.argv[1]]))"
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """The list of logins, and the user's file."""
+    named = environment.get("NPM_CONFIG_USERCONFIG") or environment.get("npm_config_userconfig")
+    own = config_directory(environment) or f"{home}/.config/factorywager"
+    if environment.get("APPDATA"):  # on Windows too, npm prefers HOME (@npmcli/config, loadHome)
+        home = environment.get("HOME") or home
+    return (f"{own}/npmrc", named or f"{home}/.npmrc")
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    from ....formats.npmrc import parse_npmrc_value  # `run` needs none of it
+
+    listed, text = texts
+    chosen = [normalize_registry(place) for place in places]
+    values: dict[str, str] = {}
+    there = {}
+
+    def moved(found: re.Match[str]) -> str:
+        _, place, key, value, _ = found.groups()
+        if chosen and place not in chosen:
+            return found[0]
+        if "${" not in value:
+            values[_entry(place, key)] = parse_npmrc_value(value)
+        elif not _LEGACY_REFERENCE.fullmatch(value):
+            if chosen:
+                raise setting_conflict_error(
+                    paths[1], f"the credentials for {place} already come from an environment variable"
+                )
+            return found[0]
+        there[place, key] = True
+        return f"; `fw run` has //{place}/:{key}"
+
+    if text is not None:
+        text = _LINE.sub(moved, text)
+    known = {*list_moved_registries(listed or ""), *(place for place, _ in there)}
+    missing = [place for place in chosen or ([] if known else [DEFAULT_REGISTRY]) if place not in known]
+    for place, key in [*there, *((place, "_authToken") for place in missing)]:
+        listed = append_block(listed, f"//{place}/:{key}={_reference(place, key)}\n")
+    advice = (
+        "npm does not support credential helpers, so run it as `fw run npm …` whenever it needs a token. Yarn 1 "
+        "reads the same file and no longer has a token; the same goes for pnpm before 11, except on Linux. To undo "
+        "this, run `fw integrate npm --undo`"
+    )
+    return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    return restore_tokens(texts, logins, lambda place, name: logins.was_moved(name) or not logins.is_partial)
+
+
+def restore_tokens(
+    texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
+) -> Flow[Sequence[str | None]]:
+    """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
+    from ....formats.npmrc import quote_npmrc_value as quote
+
+    listed, text = (each or "" for each in texts)
+    ours = [each for each in _LINE.finditer(listed) if each[4].startswith(SCHEME)]
+    ours += [each for each in _LINE.finditer(text) if _LEGACY_REFERENCE.fullmatch(each[4])]
+    own = {each.group(2, 3) for each in _LINE.finditer(text) if not _LEGACY_REFERENCE.fullmatch(each[4])}
+    for found in ours:
+        place, key = found.group(2, 3)
+        if not is_chosen(place, _entry(place, key)):
+            continue
+        value = None if (place, key) in own else (yield from logins.read(_entry(place, key)))
+        line = "" if value is None else f"//{place}/:{key}={quote(value)}\n"
+        own.add((place, key))
+        listed = listed.replace(f"{found[0]}\n", "")
+        spot = re.search(
+            rf"^(?:; `\w+ run` has {re.escape(f'//{place}/:{key}')}|{re.escape(found[0])})$\n?", text, re.M
+        )
+        text = f"{text[: spot.start()]}{line}{text[spot.end() :]}" if spot else append_block(text, line)
+    return listed or None, text if text or texts[1] is not None else None
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    place, key = parse_entry_name("npm", login.entry) or ("", "")
+    key = key or "_authToken"
+    reference = list_missing_variables(texts[0] or "", texts[1] or "")[f"npm_config_//{place}/:{key}"]
+    shows = expect_output(login.value)
+    name = f"npm_config_{key}"  # a shell would drop one with slashes, and our program may be started by a script
+    if sys.platform == "win32":  # it has no printenv
+        argv, shown = python_argv("-c", _PRINTENV, name), "factorywager run"
+    else:
+        argv, shown = ["printenv", name], ""
+    return (LoginCall(("factorywager", "run", "--", *argv), shows, environment={name: reference}, name=shown),)
+
+
+def normalize_registry(place: str) -> str:
+    """A registry as npm's files name it: without scheme."""
+    return place.partition("://")[2].strip("/") if "://" in place else place.strip("/")
+
+
+def list_moved_registries(listed: str) -> list[str]:
+    """The registries whose logins `run` has."""
+    return [place for _, place, _, value, _ in _LINE.findall(listed) if value.startswith(SCHEME)]
+
+
+def list_missing_variables(listed: str, text: str) -> Mapping[str, str]:
+    """The settings that npm lacks, as variables with references; a login that is in the user's file again counts."""
+    own = {(place, key) for _, place, key, _, _ in _LINE.findall(text)}
+    kept = {
+        f"npm_config_//{place}/:{key}": value
+        for _, place, key, value, _ in _LINE.findall(listed)
+        if value.startswith(SCHEME) and (place, key) not in own
+    }
+    return {**{name: name for name in _LEGACY_REFERENCE.findall(text)}, **kept}
+
+
+def _entry(place: str, key: str) -> str:
+    return entry_name("npm", place, "" if key == "_authToken" else key)
+
+
+def _reference(place: str, key: str) -> str:
+    return format_reference(Ref(HELPERS, _entry(place, key)))

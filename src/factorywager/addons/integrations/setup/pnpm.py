@@ -1,0 +1,111 @@
+"""pnpm: it starts a program for the token of a registry that its file names.
+
+The line stands in pnpm's own file, because npm 12 refuses it in ``.npmrc``.  pnpm 11.0 to 11.12 takes it only there,
+and every command fails that finds it elsewhere (``config/reader``, TOKEN_HELPER_IN_PROJECT_CONFIG).  Earlier versions
+do not read pnpm's own file.  So pnpm itself is asked.  npm and pnpm have one entry for a registry.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ....errors import ArgumentValueError
+from ....flow import Flow
+from ....formats.npmrc import parse_npmrc_value, quote_npmrc_value
+from ..helpers.request import entry_name, parse_entry_name
+from . import npm
+from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
+from .logins import StoredLogins
+from .windows import shorten_directory, use_slashes
+
+PROGRAM: Final = npm.PROGRAM
+SETTING: Final = re.compile(r"^//\S+:tokenHelper\s*=.*factorywager", re.MULTILINE)
+
+_TOKEN: Final = re.compile(r"^[ \t]*//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
+_HINT: Final = "update pnpm to 11.13 or later, or run `fw integrate npm` and start pnpm with `fw run pnpm …`"
+_HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]*$", re.MULTILINE)
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """pnpm's own file for logins, and npm's."""
+    directory = environment.get("XDG_CONFIG_HOME") or f"{home}/.config"
+    own = f"{directory}/pnpm"
+    preferences = f"{home}/Library/Preferences"  # macOS
+    if not environment.get("XDG_CONFIG_HOME"):
+        if local := environment.get("LOCALAPPDATA"):  # Windows
+            own = f"{local}/pnpm/config"
+        elif exists(preferences):
+            own = f"{preferences}/pnpm"
+    return (f"{own}/auth.ini", *npm.paths(environment, home, exists))
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    program = use_slashes(shorten_directory(program) if " " in program else program)
+    if " " in program:
+        raise ArgumentValueError(
+            "pnpm cannot run a token helper whose path contains a space",
+            hint="install FactoryWager in a directory without spaces",
+        )
+    own, listed, shared = (text or "" for text in texts)
+    chosen = [npm.normalize_registry(place) for place in places]
+    there = [
+        *(place for text in (own, shared) for place, _ in _TOKEN.findall(text)),
+        *npm.list_moved_registries(listed),
+    ]
+    helpers = dict(_HELPER.findall(own))
+    wanted = list(dict.fromkeys(chosen or there or helpers or [npm.DEFAULT_REGISTRY]))
+    values: dict[str, str] = {}
+
+    def moved(found: re.Match[str]) -> str:
+        if found[1] not in wanted or "${" in found[2]:
+            return found[0]
+        values[entry_name("npm", found[1])] = parse_npmrc_value(found[2])
+        return ""
+
+    own = _TOKEN.sub(moved, own)
+    for place in wanted:
+        line = f"{program} helper pnpm {place}"
+        if helpers.get(place, line) != line:
+            raise setting_conflict_error(paths[0], f"{place} already uses the token helper {helpers[place]}")
+        own = append_block(own, f"//{place}/:tokenHelper={line}\n")
+    kept = [place for place, value in _TOKEN.findall(shared) if place in wanted and "${" not in value]
+    of_npm = texts[1:]
+    if kept:
+        change = npm.change(paths[1:], of_npm, kept, program)
+        values |= change.values
+        of_npm = change.texts
+    entry = entry_name("npm", wanted[0])
+    return ToolChange((own, *of_npm), values, None if entry in values else entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    own, listed, shared = (text or "" for text in texts)
+    there = {place for text in (own, shared) for place, _ in _TOKEN.findall(text)}
+    back = set()
+    for found in _HELPER.finditer(texts[0] or ""):
+        place, name, line = found[1], entry_name("npm", found[1]), ""
+        if not found[2].endswith(f" helper pnpm {place}"):
+            continue
+        is_listed = place in npm.list_moved_registries(listed)
+        if is_listed and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
+            back.add(place)
+        elif is_listed and not logins.was_moved(name):
+            logins.omit(name, "`fw integrate npm` moved it, and `fw integrate npm --undo` restores it")
+        elif place not in there and (token := (yield from logins.read(name))) is not None:
+            line = f"//{place}/:_authToken={quote_npmrc_value(token)}\n"
+        own = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), own)
+    return own, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in back))
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    place, key = parse_entry_name("npm", login.entry) or ("", "")
+    if key:  # only a token has a helper
+        return npm.calls(login, paths[1:], texts[1:])
+    line = dict(_HELPER.findall(texts[0] or ""))[place]
+    words = ("pnpm", "config", "get", f"//{place}/:tokenHelper")
+    return (
+        LoginCall(words, expect_output(line), environment={"COREPACK_ENABLE_NETWORK": "0"}, hint=_HINT, checks=True),
+        LoginCall(line.split(), expect_output(login.value)),
+    )

@@ -1,0 +1,89 @@
+"""Whether each tool is set up to use the store, and the problems that `doctor` reports for those that are."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ....errors import FactoryWagerError, PlatformError
+from ....flow import Flow
+from .. import registry
+from .files import find_setting, plan_change, read_text, require_in_path, tool_paths
+from .git_config import read_config
+from .git_helpers import find_overrides
+
+_LEGACY_LAUNCHER: Final = re.compile(
+    r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n"
+)  # as earlier versions made it
+
+
+class IntegrationState(NamedTuple):
+    """A tool's configuration: whether it names this program, and whether that can be started."""
+
+    tool: str
+    path: str
+    integrated: bool
+    startable: bool
+
+
+def list_integration_states(
+    environment: Mapping[str, str] = os.environ, root: str | None = None
+) -> list[IntegrationState]:
+    """The state of every tool, also of those that were set up by hand.
+
+    Args:
+        root: the directory of the project whose agents are meant, too.
+    """
+    found = []
+    for tool in registry.INTEGRATION_TOOLS if root is None else (*registry.INTEGRATION_TOOLS, *registry.AGENTS):
+        paths = tool_paths(tool, environment, root if tool in registry.AGENTS else None)
+        path = find_setting(tool, paths, [*map(read_text, paths)])
+        try:
+            require_in_path(registry.integration(tool).PROGRAM, environment)
+            there = True
+        except PlatformError:
+            there = False
+        found.append(IntegrationState(tool, path or paths[0], path is not None, there))
+    return found
+
+
+def find_integration_problems(
+    tool: str, environment: Mapping[str, str] = os.environ
+) -> Flow[Sequence[tuple[str, str]]]:
+    """Differences from what `integrate` leaves: values that the files still hold, and helpers beside ours.
+
+    Each has a hint.
+
+    Raises:
+        FactoryWagerError: a file cannot be read, or our program is not there.
+    """
+    module = registry.integration(tool)
+    paths = tool_paths(tool, environment)
+    texts = [*map(read_text, paths)]
+    found = []
+    program = require_in_path(module.PROGRAM, environment)
+    try:
+        change = yield from plan_change(module, paths, texts, (), program, environment)
+    except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
+        change = None
+    if change and (number := len(change.values) + len(change.passwords)):
+        held = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
+        still = "still contains" if len(held) == 1 else "still contain"
+        hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
+        found.append((f"{', '.join(held)} {still} {number} plaintext {'secret' if number == 1 else 'secrets'}", hint))
+    for path, text in zip(paths, texts, strict=True):
+        started = _LEGACY_LAUNCHER.search(text or "")
+        if started and not os.path.exists(started[1]):
+            found.append(
+                (f"{path} runs {started[1]}, which no longer exists", f"run `fw integrate {tool}` to update it")
+            )
+        named = re.findall(rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or "")
+        for each in dict.fromkeys(named):
+            if not os.path.exists(each):
+                hint = f"run `fw integrate {tool} --undo`, then `fw integrate {tool}`"
+                found.append((f"{path} runs {each}, which no longer exists", hint))
+    if tool == "git" and (config := (yield from read_config(environment))):
+        found += find_overrides(config)
+    return found

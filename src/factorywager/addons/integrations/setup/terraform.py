@@ -1,0 +1,134 @@
+"""Terraform, OpenTofu: a helper in the folder of plug-ins, since on the path it would be ignored.
+
+Tokens that ``terraform login`` has written win over a helper, so they go to the store.
+"""
+
+from __future__ import annotations
+
+import glob
+import json
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ....errors import ArgumentValueError
+from ....flow import Flow
+from ....system.files.exchange import read_if_exists
+from ..helpers.request import entry_name
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    append_block,
+    build_launcher,
+    format_json_like,
+    parse_json_object,
+    setting_conflict_error,
+)
+from .files import CONFIGURATION_FILE
+from .logins import StoredLogins
+
+PROGRAM: Final = "terraform-credentials-factorywager"
+SETTING: Final = re.compile(r'^\s*credentials_helper\s+"factorywager"', re.MULTILINE)
+
+_BLOCK: Final = 'credentials_helper "factorywager" {}\n'
+_OWN: Final = re.compile(r'^[ \t]*credentials_helper\s+"factorywager"\s*\{\s*\}[ \t]*\n?', re.MULTILINE)
+# A host's token in the form of Terraform's documentation; any other stays, and is named.
+_TOKEN: Final = re.compile(
+    r'^credentials\s+"([^"\\]+)"\s*\{\s*token\s*=\s*"([^"\\$%]+)"\s*\}[ \t]*(?:\r?\n|\Z)', re.MULTILINE
+)
+_OTHER: Final = re.compile(r"^\s*credentials(_helper)?\s", re.MULTILINE)
+_HELPER: Final = re.compile(rb'^\s*credentials_helper\s+(?!"factorywager")|"credentials_helper"\s*:', re.MULTILINE)
+
+
+def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
+    """Terraform's file, its helper and its tokens; and OpenTofu's own file, which it prefers to the first one.
+
+    See ``internal/command/cliconfig`` of both: ``config_unix.go``, ``config_windows.go``.
+    """
+    named = environment.get("TF_CLI_CONFIG_FILE")
+    shared, own, directory, ending = f"{home}/.terraformrc", f"{home}/.tofurc", f"{home}/.terraform.d", ""
+    if roaming := environment.get("APPDATA"):
+        shared, own, directory, ending = (
+            *(f"{roaming}/{name}" for name in ("terraform.rc", "tofu.rc", "terraform.d")),
+            ".exe",
+        )
+    return (
+        named or shared,
+        f"{directory}/plugins/{PROGRAM}{ending}",
+        f"{directory}/credentials.tfrc.json",
+        *([own] if not named and exists(own) else []),
+    )
+
+
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    """Terraform also reads the ``*.tfrc`` files of its directory, and accepts only one helper in all of them."""
+    yield from ()
+    if not environment.get("TF_CLI_CONFIG_FILE"):
+        directory = glob.escape(os.path.dirname(paths[2]))
+        for path in (*glob.glob(f"{directory}/*.tfrc"), *glob.glob(f"{directory}/*.tfrc.json")):
+            if _HELPER.search(read_if_exists(path, CONFIGURATION_FILE) or b""):
+                raise setting_conflict_error(path, "another credentials helper is already configured")
+    return change(paths, texts, places, program)
+
+
+def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    if places:
+        raise ArgumentValueError(
+            "terraform is set up for all hosts at once", hint="run `fw integrate terraform` without further arguments"
+        )
+    (helper, tokens), configurations = texts[1:3], [texts[0], *texts[3:]]
+    said = {host: token for text in reversed(configurations) for host, token in _TOKEN.findall(text or "")}
+    text, *others = (each and _TOKEN.sub("", each) for each in configurations)
+    for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
+        if _BLOCK not in (each or "") and _OTHER.search(each or ""):
+            raise setting_conflict_error(
+                path, "it has a `credentials` block that cannot be moved, or another credentials helper"
+            )
+    document = parse_json_object(tokens, paths[2])
+    logins = {
+        host: login["token"]
+        for host, login in (document.get("credentials") or {}).items()
+        if isinstance(login, dict) and login.get("token")
+    }
+    if logins:
+        tokens = format_json_like(document | {"credentials": {}}, tokens)
+    # what `terraform login` has written counts more (`Merge` in cliconfig.go)
+    values = {entry_name("terraform", host): token for host, token in (said | logins).items()}
+    script = build_launcher(paths[1], helper, program)
+    return ToolChange(
+        (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others)), values
+    )
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    tokens, (text, *others) = texts[2], (each and _OWN.sub("", each) for each in (texts[0], *texts[3:]))
+    document = parse_json_object(tokens, paths[2])
+    for name in (yield from logins.list_names("terraform")):
+        host, there = name.removeprefix("terraform:"), document.get("credentials") or {}
+        if host in there or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
+            continue
+        if (token := (yield from logins.read(name))) is None:
+            continue
+        if logins.was_elsewhere(name, paths[2]):
+            block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
+            text, others = append_block(text, block), [append_block(each, block) for each in others]
+        else:
+            document["credentials"] = there | {host: {"token": token}}
+            tokens = format_json_like(document, tokens)
+    return text, None, tokens, *others
+
+
+def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
+    def shows(said: str) -> bool:
+        return bool(json.loads(said)["token"] == login.value)
+
+    return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), shows),)

@@ -1,0 +1,166 @@
+"""Plan an undo: remove our setting from the files as they are now, and write back the credentials that they lack."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Final, TypeAlias
+
+from ....errors import ConflictError
+from ....flow import Flow
+from ....records.fingerprints import Fingerprints
+from .. import registry
+from .files import find_setting, read_text
+from .layout import apply_layout, find_words, record_layout
+from .logins import Entry, StoredLogins
+from .runs import FileLayout, IntegrationRun
+
+Texts: TypeAlias = dict[str, str | None]  # by path
+
+_KIND: Final = "integration layout"
+
+
+def plan_undo(
+    tool: str, paths: Sequence[str], runs: Sequence[IntegrationRun], logins: StoredLogins, prints: Fingerprints | None
+) -> Flow[tuple[Texts, Texts]]:
+    """Return the files as they are and as they will be.
+
+    Args:
+        paths: the tool's files in this environment.
+        logins: gets the credentials that are written back or omitted.
+
+    Raises:
+        ConflictError: our setting is in a form, or in a file, that cannot be undone.
+    """
+    groups = _group_runs(tool, tuple(paths), runs)
+    present = {path: read_text(path) for group in groups for path in group}
+    existed = {item.path: not item.new for run in reversed(runs) for item in run.journal.items}
+    undone = dict(present)
+    for group, own in groups.items():
+        is_known = own and all(run.layouts is not None for run in own)
+        view = replace(
+            logins,
+            moved={entry for run in own for entry in run.entries} if is_known else None,
+            changed={path for run in own for path in run.changed},
+            originals={path: text for run in reversed(own) for path, text in run.originals.items()},
+            is_partial=group != tuple(paths),
+        )
+        undone |= yield from _revert(tool, group, undone, view)
+    if path := _find_remainder(tool, groups, undone):
+        raise ConflictError(
+            f"cannot restore {path}: the FactoryWager setting has been edited since `fw integrate` wrote it",
+            hint="remove the options that were added to that setting, then try again; nothing was changed",
+        )
+    for path, text in undone.items():
+        if text != present[path] and not existed.get(path) and (text or "").strip() in ("", "{}"):
+            undone[path] = None
+    exact, inexact = dict(present), set()
+    for run in reversed(runs):
+        rebuilt = yield from rebuild_files(tool, run, exact, logins, prints)
+        exact |= rebuilt
+        inexact |= {*run.changed} - rebuilt.keys()
+    # The earlier file lacks a credential that was stored since.
+    inexact |= {path for path, text in undone.items() if not find_words(text) <= find_words(exact[path])}
+    usable = {path: exact[path] for run in runs for path in run.changed if path in undone and path not in inexact}
+    return present, undone if _find_remainder(tool, groups, undone | usable) else undone | usable
+
+
+def record_layouts(
+    tool: str,
+    paths: Sequence[str],
+    before: Texts,
+    after: Texts,
+    values: Mapping[Entry, str],
+    environment: Mapping[str, str],
+    prints: Fingerprints,
+) -> Flow[list[FileLayout]]:
+    """Return what `rebuild_files` needs to return to the files before a change that stores these values."""
+    changed = [path for path in paths if before[path] != after[path]]
+    undone = yield from _revert_run(tool, paths, after, values, changed, environment)
+    layouts = {path: record_layout(before[path] or "", (after[path], undone[path])) for path in changed}
+    # All or none: a credential can go back to another file than it came from, whose layout would then drop it.
+    is_complete = None not in layouts.values()
+    return [
+        FileLayout(paths.index(path), prints.of(_KIND, *_encode(after[path], undone[path])), layout or ())
+        if is_complete
+        else FileLayout(paths.index(path), None, ())
+        for path, layout in layouts.items()
+    ]
+
+
+def rebuild_files(
+    tool: str, run: IntegrationRun, texts: Texts, logins: StoredLogins, prints: Fingerprints | None
+) -> Flow[Texts]:
+    """Return the files exactly as they were before a run, of those that have not changed since, nor their credentials.
+
+    Args:
+        logins: has the run's values, as far as they could be read.
+    """
+    if run.layouts is None or prints is None or not texts.keys() >= {*run.paths}:
+        return {}
+    values = {entry: logins.values[entry] for entry in run.entries if entry in logins.values}
+    undone = yield from _revert_run(tool, run.paths, texts, values, run.changed, logins.environment)
+    rebuilt: Texts = {}
+    for number, fingerprint, layout in run.layouts:
+        _, path, is_new = run.journal.items[number]
+        sources = (texts[path], undone[path])
+        if prints.matches(fingerprint, _KIND, *_encode(*sources)):
+            rebuilt[path] = None if is_new else apply_layout(layout, sources)
+    return rebuilt
+
+
+def _group_runs(
+    tool: str, paths: tuple[str, ...], runs: Sequence[IntegrationRun]
+) -> dict[tuple[str, ...], list[IntegrationRun]]:
+    """The runs by their files, which depend on variables such as ``KUBECONFIG``.  The present files come last."""
+    groups: dict[tuple[str, ...], list[IntegrationRun]] = {}
+    for run in runs:
+        first = run.paths[0]
+        if run.layouts is None and first not in paths and "factorywager" in (read_text(first) or ""):
+            raise ConflictError(
+                f"{tool} was set up in {first}, which it does not read in this environment",
+                hint=f"set the variable that points {tool} to that file, then try again",
+            )
+        if run.layouts is None or run.paths == paths or not all(map(os.path.exists, run.changed)):
+            groups.setdefault(paths, []).append(run)
+        else:
+            groups.setdefault(run.paths, []).append(run)
+    own = groups.pop(paths, [])
+    return groups | {paths: own}
+
+
+def _revert_run(
+    tool: str,
+    paths: Sequence[str],
+    texts: Texts,
+    values: Mapping[Entry, str],
+    changed: Sequence[str],
+    environment: Mapping[str, str],
+) -> Flow[Texts]:
+    """The undo as if the store had only the values of one run, so that it is the same then and later."""
+    logins = StoredLogins(environment, None, dict(values), [*values], changed, is_partial=True)
+    return _revert(tool, paths, texts, logins)
+
+
+def _revert(tool: str, paths: Sequence[str], texts: Texts, logins: StoredLogins) -> Flow[Texts]:
+    """Call the tool's `revert`, which sees neither CRLF nor a BOM."""
+    result = {path: texts[path] for path in paths}
+    if tool not in registry.AGENTS and not find_setting(tool, paths, [*map(texts.get, paths)]):
+        return result  # an agent's file that cannot be parsed is reported by `revert`
+    plain = [text and text.removeprefix("\ufeff").replace("\r\n", "\n") for text in map(texts.get, paths)]
+    reverted = yield from registry.integration(tool).revert(paths, plain, logins)
+    for path, old, new in zip(paths, plain, reverted, strict=True):
+        if new != old:
+            text = texts[path] or ""
+            mark, newline = "\ufeff" * text.startswith("\ufeff"), "\r\n" if "\r\n" in text else "\n"
+            result[path] = new and mark + new.replace("\n", newline)
+    return result
+
+
+def _find_remainder(tool: str, groups: Iterable[Sequence[str]], texts: Texts) -> str | None:
+    return next(filter(None, (find_setting(tool, group, [*map(texts.get, group)]) for group in groups)), None)
+
+
+def _encode(*texts: str | None) -> list[bytes]:
+    return [(text or "").encode("utf-8", "surrogateescape") for text in texts]

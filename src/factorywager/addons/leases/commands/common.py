@@ -1,0 +1,41 @@
+"""Shared by the `lease` commands: opening the ledger, and reporting revoked leases."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from ....cli.results import Result
+from ....errors import StoreError
+from ..lease_ledger import LeaseJournal, LeaseLedger, get_lease_id
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from .documents import LeasesRevoked
+
+
+@contextmanager
+def open_lease_ledger(session: Session) -> Iterator[LeaseLedger]:
+    """The leases that were obtained while this store was in use."""
+    made = LeaseLedger(session.operations, os.environ)
+    try:
+        yield made
+    finally:
+        made.close()
+
+
+def report_revocations(
+    found: Sequence[tuple[LeaseJournal, StoreError | None]], *, dry_run: bool
+) -> Result[LeasesRevoked]:
+    """The result of revoking these leases; the command ends with the first failure, once all are reported."""
+    done = [journal for journal, failure in found if failure is None]
+    failures = {get_lease_id(journal): failure for journal, failure in found if failure is not None}
+    names = ", ".join(f"{each.items[0].source} ({get_lease_id(each)})" for each in done)
+    what = "would revoke" if dry_run else "revoked"
+    return Result(
+        lambda: {"revoked": list(map(get_lease_id, done)), "failed": list(failures), "dry_run": dry_run},
+        note=f"{what} {names}" if done else () if failures else "no leases to revoke",
+        failure=next(iter(failures.values()), None),
+    )

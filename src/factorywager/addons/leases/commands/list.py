@@ -1,0 +1,53 @@
+"""List active leases: the short-lived credentials that `fw run` has obtained.
+
+The credentials themselves are not shown.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import CommonOptions
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....cli.times import format_iso_seconds
+from ..lease_ledger import get_lease_id
+from .common import open_lease_ledger
+
+if TYPE_CHECKING:
+    from .documents import LeaseShown
+
+
+class Options(CommonOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
+    with open_lease_ledger(session) as leases:
+        found: list[LeaseShown] = [
+            {
+                "lease": get_lease_id(journal),
+                "source": journal.items[0].source,
+                "project": journal.items[0].project,
+                "place": journal.items[0].place,
+                "begun": format_iso_seconds(journal.begun),
+                "left": session.run(leases.is_orphaned(journal)),
+            }
+            for journal in session.run(leases.list_open())
+        ]
+    rows = [
+        (
+            each["lease"],
+            each["source"],
+            each["project"],
+            each["place"],
+            each["begun"],
+            "exited" if each["left"] else "running",
+        )
+        for each in found
+    ]
+    return Result(
+        lambda: found,
+        table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "STARTED", "COMMAND"), rows) if rows else None,
+        note=() if rows else "no active leases",
+    )

@@ -1,0 +1,49 @@
+"""Revoke a lease, even if the command that uses it is still running.
+
+The command is not notified. Run `fw lease list` to see the active leases. If the server that issued a lease is gone
+for good, use `--forget` to remove the lease from the list.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, flag, remaining
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import ArgumentValueError, NotFoundError, StoreError
+from ..lease_ledger import LeaseJournal, find_leases
+from .common import open_lease_ledger, report_revocations
+
+if TYPE_CHECKING:
+    from .documents import LeasesRevoked
+
+
+class Options(DryRunOptions):
+    forget: bool = flag("--forget", help="remove the leases from the list even if they cannot be revoked")
+    leases: tuple[str, ...] = remaining("LEASE", "lease ID, or the name of its source in factorywager.toml")
+
+
+def run(session: Session, options: Options) -> Result[LeasesRevoked]:
+    if not options.leases:
+        raise ArgumentValueError("specify the lease to revoke", hint="run `fw lease list` to see the active leases")
+    with open_lease_ledger(session) as leases:
+        every = session.run(leases.list_open())
+        chosen: dict[str, LeaseJournal] = {}
+        for name in options.leases:
+            found = find_leases(every, name)
+            if not found:
+                raise NotFoundError(f"lease {name!r} not found", hint="run `fw lease list` to see the active leases")
+            chosen.update({each.identity: each for each in found})
+        ended: list[tuple[LeaseJournal, StoreError | None]] = []
+        for journal in chosen.values():
+            failure = None
+            if not options.dry_run:
+                try:
+                    session.run(leases.revoke(journal, session.operations.terms()))
+                except StoreError as error:
+                    failure = error
+                    if options.forget:
+                        session.run(leases.forget(journal))
+            ended.append((journal, failure))
+    return report_revocations(ended, dry_run=options.dry_run)

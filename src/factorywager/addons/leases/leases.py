@@ -1,0 +1,189 @@
+"""Manages the leases of one run: obtains each once, renews it while needed, and revokes it at the end."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Final
+
+from ...errors import FactoryWagerError, StoreError, UnrevokedError
+from ...flow import Deadline, Flow
+from ...model import Secret
+from ...operations import Operations
+from ...stores.store import Terms
+from .lease import AuthLookup, LeaseIssuer, LeaseRecord, create_lease_issuer
+from .lease_ledger import LeaseJournal, LeaseLedger
+
+_TIMEOUT: Final = 10.0  # seconds for one renewal or revocation, and for all that earlier runs have left
+_MAX_SLEEP: Final = 30.0  # seconds between two looks at the clock
+_EXPIRY_MARGIN: Final = 10.0  # seconds before its end in which a lease is given up that could not be renewed
+
+
+class _ActiveLease:
+    """One lease of this run.
+
+    Attributes:
+        ends: by `_now`, as everything here.
+        due: when it is to be renewed; ``None`` for never.
+    """
+
+    def __init__(self, journal: LeaseJournal, lender: LeaseIssuer, key: Secret) -> None:
+        self.journal = journal
+        self.issuer = lender
+        self.key = key
+        self.values: Mapping[str, Secret] = {}
+        self.ends: float | None = None
+        self.due: float | None = None
+
+    def set_lifetime(self, seconds: float | None) -> None:
+        """Set its end, and have it renewed after half of that time, which leaves time for a second try."""
+        now = _now()
+        self.ends = None if seconds is None else now + seconds
+        self.due = None if seconds is None else now + seconds / 2
+
+
+class LeaseManager:
+    """The leases of one run.
+
+    Args:
+        operations: the store, beside which open leases are recorded.
+        environment: has the credentials for servers; programs are started with it.
+
+    Attributes:
+        report: shows a line to the user.
+    """
+
+    def __init__(self, operations: Operations, environment: Mapping[str, str], report: Callable[[str], None]) -> None:
+        self._ledger = LeaseLedger(operations, environment)
+        self._operations = operations
+        self._environment = environment
+        self.report = report
+        self._held: dict[str, _ActiveLease] = {}
+        self._retired: list[tuple[str, _ActiveLease]] = []
+
+    def __bool__(self) -> bool:
+        """Whether there is anything to revoke."""
+        return bool(self._held or self._retired)
+
+    def obtain(
+        self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None = None
+    ) -> Flow[Mapping[str, Secret]]:
+        """The values of a lease, obtained if this run does not have it yet.  They still belong to this object.
+
+        Args:
+            auth: see `create_lease_issuer`.
+
+        Raises:
+            StoreError, ArgumentError: it cannot be obtained.
+        """
+        held = self._held.get(lease.source) or (yield from self._obtain_new(lease, deadline, auth))
+        return held.values
+
+    def _obtain_new(self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None) -> Flow[_ActiveLease]:
+        if not self._held:
+            yield from self._clean()
+        terms = Terms(deadline, self._operations.interactive)
+        lender = create_lease_issuer(lease, self._environment, auth)
+        key = yield from lender.begin(terms)
+        held = _ActiveLease((yield from self._ledger.add(lease, key)), lender, key)
+        self._held[lease.source] = held  # from here on it is given back, whatever happens
+        try:
+            granted = yield from lender.obtain(key, terms)
+            if granted.key is not key:
+                held.key = granted.key
+                yield from self._ledger.replace_key(held.journal, granted.key)
+        except FactoryWagerError:
+            yield from self._revoke(lease.source, self._held.pop(lease.source))
+            raise
+        held.values = granted.values
+        held.set_lifetime(granted.seconds)
+        return held
+
+    def _clean(self) -> Flow[None]:
+        """Revoke the leases of runs that were killed."""
+        for journal, failure in (yield from self._ledger.revoke_orphaned(Terms(Deadline(_TIMEOUT), False))):
+            if failure is not None and not isinstance(failure, UnrevokedError):
+                source = journal.items[0].source
+                self.report(f"could not revoke lease {source} from an earlier run: {failure}; {_CLEANUP_HINT}")
+
+    def renew(self, advice: str = "restart the command to get a new lease") -> Flow[list[str]]:
+        """Renew the leases that are due.  One that cannot be renewed is reported once, shortly before its end.
+
+        Args:
+            advice: ends that report.
+
+        Returns:
+            The sources of leases that end now.
+        """
+        ending = []
+        for source, held in list(self._held.items()):
+            now = _now()
+            if held.due is None or held.ends is None or now < held.due:
+                continue
+            before, why = held.ends, "the issuer cannot renew it"
+            try:
+                seconds = yield from held.issuer.renew(held.key, Terms(Deadline(_TIMEOUT), False))
+            except StoreError as error:
+                why = error.message
+            else:
+                if seconds is not None:
+                    held.set_lifetime(seconds)
+            if held.ends > before + 1:  # servers count whole seconds
+                continue
+            left = before - _now()
+            held.due = now + max(left, 0.0) / 2
+            if left < _EXPIRY_MARGIN:
+                held.due = None
+                ending.append(source)
+                self.report(f"lease {source} is about to expire: {why}; {advice}")
+        return ending
+
+    def seconds_until_renewal(self) -> float:
+        """Seconds until `renew` is to be called: only a few, because the clock that counts them stops while the machine
+        sleeps."""
+        due = [held.due for held in list(self._held.values()) if held.due is not None]
+        return max(min([*due, _now() + _MAX_SLEEP]) - _now(), 0.0)
+
+    def revoke_all(self) -> Flow[None]:
+        """Revoke all leases.  One that cannot be revoked is reported, and left to the next run."""
+        for source in [*self._held]:
+            self.retire(source)
+        yield from self.revoke_retired()
+        self._ledger.close()
+
+    def retire(self, source: str) -> None:
+        """Have a lease obtained anew when it is needed next; `revoke_retired` revokes the one that was there."""
+        held = self._held.pop(source, None)
+        if held is not None:
+            self._retired.append((source, held))
+
+    def revoke_retired(self) -> Flow[None]:
+        """Revoke the leases that no program needs any more."""
+        while self._retired:
+            yield from self._revoke(*self._retired.pop())
+
+    def _revoke(self, source: str, held: _ActiveLease) -> Flow[None]:
+        try:
+            with suppress(UnrevokedError):  # the guide says so, and saying it at each run would help nobody
+                yield from held.issuer.revoke(held.key, Terms(Deadline(_TIMEOUT), False))
+            yield from self._ledger.forget(held.journal)
+        except StoreError as error:
+            self.report(f"could not revoke lease {source}: {error}; {_CLEANUP_HINT}")
+        finally:
+            held.issuer.close()
+            for value in (*held.values.values(), held.key):
+                value.wipe()
+
+
+def _now() -> float:
+    """Seconds on a clock that is never set, and that keeps running while the machine sleeps."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    if sys.platform == "win32":
+        return time.monotonic()
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
+
+
+_CLEANUP_HINT: Final = "run `fw lease cleanup` to try again (the next `fw run` also does)"

@@ -1,0 +1,39 @@
+"""Find out whether the target and the store accept a new value."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
+
+from ...flow import Deadline, Flow, Pause
+from ...model import Ref
+from ...operations.limits import PlannedEntry, require_fit
+
+if TYPE_CHECKING:
+    from ...model import Secret
+    from ...operations import Operations
+    from .driver import Driver
+
+# Seconds until a target whose parts do not agree yet is asked again: not too often, because it may lock a user.
+_PAUSES: Final = (0.5, 1.0, 2.0, 4.0)
+
+
+def wait_for_answer(driver: Driver, value: Secret, *, wanted: bool) -> Flow[bool]:
+    """Whether the target accepts a value; it is asked until it gives the ``wanted`` answer, or had time for it."""
+    if not driver.facts.answers:
+        return wanted
+    patience, pauses = Deadline(driver.facts.patience), iter(_PAUSES)
+    while (accepted := (yield from driver.verify(value))) is not wanted and not patience.passed:
+        yield Pause(next(pauses, _PAUSES[-1]))
+    return accepted
+
+
+def check_new_values(operations: Operations, service: str, values: Mapping[str, Secret]) -> Flow[None]:
+    """Reject values that the store cannot hold, before the target depends on them.
+
+    Raises:
+        TooLongError: there is one.
+    """
+    hint = "move the secret to a store without this limit, then rotate it: `fw rename NAME --to-store vault`"
+    entries = [PlannedEntry(f"the new value of {name}", Ref(service, name), value) for name, value in values.items()]
+    return require_fit(operations, entries, lambda *_: hint)

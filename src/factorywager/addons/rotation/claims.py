@@ -1,0 +1,143 @@
+"""A lock in a shared store, so that only one machine at a time rotates a secret.
+
+The journal's lock covers this machine only. So a rotation first claims the secret in the store itself, with an entry
+that only one machine can create. The claim stays until the rotation has ended, and is checked before each step that
+others would notice: a machine whose claim was taken over, because it seemed to be gone, stops. Claims never expire.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import ConflictError, UnavailableError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.ref import ROTATIONS
+from ...model.stored_format import StoredFormat
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...records.journal import Journal
+    from ...records.writer import JournalWriter
+    from .record import RotationRecord
+
+FORMAT: Final = StoredFormat("the rotation lock", 1)
+
+# Each machine has its own copy of a team's file until git merges them, so nothing can be claimed there.
+_SHARED_STORES: Final = frozenset(
+    {"openbao", "aws", "ssm", "gcp", "azure", "onepassword", "k8s", "doppler", "infisical"}
+)
+
+
+class RotationClaims:
+    """The claims of one rotation to its entries; it needs none in a store that only this machine uses.
+
+    Args:
+        force: take them over from another machine.
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        ledger: JournalWriter[RotationRecord],
+        journal: Journal[RotationRecord],
+        *,
+        force: bool,
+    ) -> None:
+        self._operations = operations.internally("a rotation's claim").declared()
+        self._ledger = ledger
+        self._identity = journal.identity
+        self._force = force
+        service, names = journal.items[0].service, journal.items[0].names
+        shared = names if operations.name in _SHARED_STORES else ()
+        self._refs = [Ref(ROTATIONS, f"{service}/{name}") for name in shared]
+
+    def take(self) -> Flow[None]:
+        """Claim the entries, unless that was done.
+
+        Raises:
+            ConflictError: another machine has one of them.
+        """
+        for ref in self._refs:
+            said = _parse_claim((yield from self._operations.get_or_create(ref, self._build_claim)))
+            if not self._is_own(said) and (self._force or (yield from self._is_stale(said))):
+                yield from self._operations.set(ref, self._build_claim())
+            elif not self._is_own(said):
+                raise ConflictError(
+                    f"this secret is being rotated on {said.get('machine', 'another machine')}; nothing was changed",
+                    hint=f"wait for that rotation to finish, or, if the machine is gone, remove its lock with `fw "
+                    f"delete --internal --service {ref.service} {ref.name}`",
+                )
+
+    def check(self) -> Flow[None]:
+        """Check the claims, before a step that others would notice.
+
+        Raises:
+            ConflictError: a claim no longer belongs to this rotation.
+        """
+        for ref in self._refs:
+            held = yield from self._operations.get(ref)
+            if held is not None and self._is_own(_parse_claim(held)):
+                continue
+            if not self._force:
+                raise ConflictError(
+                    "another machine has taken over the rotation of this secret, so this rotation was stopped",
+                    hint="check the secret's current value, or continue anyway (force=True)",
+                )
+            yield from self._operations.set(ref, self._build_claim())
+
+    def release(self) -> Flow[None]:
+        """Delete the claims that still belong to this rotation."""
+        for ref in self._refs:
+            held = yield from self._operations.get(ref)
+            if held is not None and self._is_own(_parse_claim(held)):
+                yield from self._operations.delete(ref)
+
+    def _is_own(self, said: dict[str, Any]) -> bool:
+        return said.get("rotation") == self._identity
+
+    def _is_stale(self, said: dict[str, Any]) -> Flow[bool]:
+        """Whether a claim is left from a rotation of this machine that was killed at its very end."""
+        if said.get("ledger") != self._machine_id:
+            return False
+        open_ones = {each.identity for each in (yield from self._ledger.journals()) if each.unfinished}
+        return said.get("rotation") not in open_ones
+
+    @property
+    def _machine_id(self) -> str:
+        """The mark of this machine's ledger, whose key no other machine has."""
+        return self._ledger.fingerprints.of("claim", b"")
+
+    def _build_claim(self) -> Secret:
+        from platform import node
+
+        return Secret(
+            json.dumps(
+                {
+                    "format": FORMAT.number,
+                    "rotation": self._identity,
+                    "machine": node() or "another machine",
+                    "ledger": self._machine_id,
+                }
+            )
+        )
+
+
+def _parse_claim(value: Secret) -> dict[str, Any]:
+    """The contents of a claim; empty if it is damaged.
+
+    Raises:
+        ConflictError: a later version of the program made it, so it is another machine's.
+    """
+    try:
+        found = json.loads(value.reveal())
+    except ValueError:
+        return {}
+    if not isinstance(found, dict):
+        return {}
+    try:
+        FORMAT.check_version(found.get("format"))
+    except UnavailableError as error:
+        raise ConflictError(error.message, hint=error.hint) from None
+    return found

@@ -1,0 +1,208 @@
+"""`rotate --leaked --all`: work through every secret after an incident."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from ....cli.output import escape_text as escape
+from ....cli.results import Result, Table
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_declared_variable, format_command_argument
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....errors import CanceledError, FactoryWagerError
+from ....model.plurals import format_count
+from ....model.ref import describe_store
+from ....model.reference import format_reference
+from ..checklist import Checklist, Step
+from . import revoking
+from .report import describe_rotation
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from ....model import Ref
+    from ..rotations import Rotations, RotationTask
+    from .documents import RotationsShown
+    from .rotate import Options
+
+_CLEAN_FIRST: Final = (
+    "first clean the affected machine, or leave it and continue on another one: malware that is still there "
+    "steals the new values too"
+)
+_AFTERWARDS: Final = (
+    "this covers only {store}; also replace what `fw checkup` finds in files, the secrets in team files and other "
+    "stores (--store), and your browser sessions"
+)
+_STEP_LABELS: Final = {"replace": "to replace", "revoke": "to revoke", "done": "done", "ignored": "not a secret"}
+
+
+class IncidentRotation:
+    """
+    Args:
+        plan: returns the task for a secret's name and an optional driver.
+        perform: carries a task out.
+    """
+
+    def __init__(
+        self,
+        session: Session,
+        options: Options,
+        rotations: Rotations,
+        plan: Callable[[str, str | None], RotationTask],
+        perform: Callable[[RotationTask], object],
+    ) -> None:
+        self._session, self._options, self._rotations = session, options, rotations
+        self._plan, self._perform = plan, perform
+        self._service = session.service if session.options.service is not None else None
+        self._checklist = session.run(Checklist.load(session.operations))
+
+    def run(self) -> Result[RotationsShown]:
+        """Start or continue the checklist, and return what is left."""
+        session, options = self._session, self._options
+        session.output.warning(_CLEAN_FIRST)
+        steps = self._read_steps()
+        if options.force or (steps and not _list_open(steps) and self._ask_to_restart()):
+            self._checklist, steps = Checklist(session.operations), {}
+        new = [] if options.resume else session.run(self._checklist.find_new(self._service))
+        steps |= dict.fromkeys(new, "replace")
+        if session.dry_run or not _list_open(steps) or not self._confirm(steps):
+            return self._report(steps, has_run=False)
+        session.run(self._checklist.add(new))
+        session.run(self._checklist.record_leaks(int(time.time())))
+        try:
+            self._resume_rotations()
+            self._work()
+        except CanceledError:
+            session.output.note("stopped; your progress is saved")
+        steps = self._read_steps()
+        session.run(self._checklist.finish([ref for ref, step in steps.items() if step == "done"]))
+        return self._report(steps, has_run=True)
+
+    def _read_steps(self) -> dict[Ref, Step]:
+        steps = self._session.run(self._checklist.read_steps())
+        return {ref: step for ref, step in steps.items() if self._service in (None, ref.service)}
+
+    def _ask_to_restart(self) -> bool:
+        options = self._options
+        if options.resume or options.yes or options.dry_run or not self._session.at_terminal:
+            return False
+        return self._session.prompts.confirm("The last checklist is finished. Start a new one, for a new incident?")
+
+    def _confirm(self, steps: Mapping[Ref, Step]) -> bool:
+        if self._options.yes or not self._session.at_terminal:
+            return self._options.yes
+        left = format_count(len(_list_open(steps)), "secret")
+        if not self._session.prompts.confirm(f"{left} to go. Is this machine clean?"):
+            raise CanceledError(
+                "nothing was changed", hint="clean this machine or move to another, then run this again"
+            )
+        return True
+
+    def _resume_rotations(self) -> None:
+        """Finish the rotations that an earlier run of the checklist left halfway."""
+        session, steps = self._session, self._read_steps()
+        for journal in session.run(self._rotations.journals()):
+            if journal.unfinished and journal.items[0].leaked and journal.items[0].ref in steps:
+                try:
+                    session.output.note(
+                        describe_rotation(session, session.run(self._rotations.resume(journal, waits=False)))
+                    )
+                except CanceledError:
+                    raise
+                except FactoryWagerError as error:
+                    session.output.error(error)
+
+    def _work(self) -> None:
+        session, steps = self._session, self._read_steps()
+        replaced: set[Ref] = set()  # a rotation may cover several secrets
+        left = _list_open(steps)
+        session.allow_protected(left)
+        for number, ref in enumerate(left, 1):
+            title = f"[{number}/{len(left)}] {escape(label_secret(session, ref))}"
+            try:
+                if steps[ref] == "revoke" or ref in replaced:
+                    session.output.note(f"{title}: its old value is not revoked yet")
+                elif (task := self._choose(ref, title)) is None:
+                    continue
+                else:
+                    self._perform(task)
+                    replaced |= {ref._replace(name=name) for name in task.also}
+                self._revoke(ref, is_gone=not session.run(session.operations.exists(ref)))
+            except CanceledError:
+                raise
+            except FactoryWagerError as error:
+                session.output.error(error)
+
+    def _choose(self, ref: Ref, title: str) -> RotationTask | None:
+        """Return the rotation to perform now, if there is one."""
+        session = self._session
+        name = find_declared_variable(session, ref) or format_reference(ref)
+        task = self._plan(name, None)
+        is_manual = task.driver == "by-hand"
+        if not session.at_terminal:
+            return None if is_manual else task
+        if self._options.yes and not is_manual:
+            return task
+        first = "" if is_manual else f"r = rotate it ({task.driver}), "
+        question = f"{title}: {first}e = enter a new value, s = skip for now, n = not a secret, q = quit"
+        while (answer := session.prompts.line(question, "s").strip().lower()[:1]) not in ("e", "s", "n", "q"):
+            if answer == "r" and not is_manual:
+                return task
+        if answer == "q":
+            raise CanceledError("stopped")
+        if answer == "n":
+            session.run(self._checklist.ignore(ref))
+        if answer != "e":
+            return None
+        return task if is_manual else self._plan(name, "by-hand")
+
+    def _revoke(self, ref: Ref, *, is_gone: bool) -> None:
+        """Have the issuer or the user revoke the leaked value, unless the driver has."""
+        session = self._session
+        old = [each for each in revoking.list_old_values(session, ref) if each.leak is not None]
+        notes, left, how = revoking.revoke_at_issuer(session, ref, old, None)
+        for note in notes:
+            session.output.note(note)
+        if not (left or (is_gone and not old)) or not session.at_terminal:
+            return
+        if session.prompts.confirm(f"{how or 'Revoke the old value with its issuer.'} Have you revoked it?"):
+            revoking.mark_revoked(session, ref, left)
+            session.run(self._checklist.finish([ref]))
+
+    def _report(self, steps: Mapping[Ref, Step], *, has_run: bool) -> Result[RotationsShown]:
+        session, left = self._session, _list_open(steps)
+        commands = {"replace": "fw rotate {} --leaked", "revoke": "fw revoke {}"}
+        rows = [
+            (
+                label_secret(session, ref),
+                _STEP_LABELS[step],
+                commands.get(step, "-").format(format_command_argument(session, ref)),
+            )
+            for ref, step in steps.items()
+        ]
+        notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done"]
+        if not steps:
+            notes = ["no checklist to resume" if self._options.resume else "no secrets to rotate"]
+        elif not left:
+            notes[0] += "" if has_run else "; for a new incident, add --force"
+        elif session.at_terminal or has_run or session.dry_run:
+            notes[0] += "; run this command again in a terminal to continue" if has_run else "; nothing was changed"
+        else:
+            notes[0] += "; nothing was changed: run this in a terminal, or add --yes to rotate what needs no input"
+        return Result(
+            lambda: {
+                "store": session.store,
+                "rotations": [],
+                "planned": [],
+                "checklist": [{"service": ref.service, "name": ref.name, "step": step} for ref, step in steps.items()],
+                "dry_run": session.dry_run,
+            },
+            table=Table(("SECRET", "STATE", "NEXT STEP"), rows) if rows else None,
+            note=[*notes, _AFTERWARDS.format(store=describe_store(session.store))],
+            status=EXIT_NEEDS_ATTENTION if left and not session.dry_run else 0,
+        )
+
+
+def _list_open(steps: Mapping[Ref, Step]) -> list[Ref]:
+    return [ref for ref, step in steps.items() if step in ("replace", "revoke")]

@@ -1,0 +1,166 @@
+"""The output and warnings of `rotate`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, cast
+
+from ....cli.results import Result, Table
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.team_changes import find_other_copies
+from ....cli.times import format_iso_seconds, format_local
+from ....errors import CorruptError, FactoryWagerError
+from ....matching.logins import contains_secret, list_contained_secrets
+from ....matching.parts import find_secret_parts
+from ....model import Ref
+from ....model.ref import format_ref_arguments
+from ....model.shell import quote_argument
+from ....records.journal import Journal, Stage
+from ..record import RotationRecord, describe_state
+from ..rotations import read_text_values
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from ..rotations import Rotations, RotationTask
+    from .documents import RotationsShown
+
+
+def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -> None:
+    """Warn of the entries that would keep the old value: their users could no longer log in."""
+    with suppress(FactoryWagerError):  # not every store can show all of its entries
+        for ref, host in session.run(rotations.find_copies(task)):
+            also = f"use `--also {quote_argument(ref.name)}` to rotate both"
+            if ref.service != task.ref.service:
+                session.output.warning(
+                    f"{ref} also contains the old value and will not be updated; update it with "
+                    f"{_format_edit_command(session, ref)}"
+                )
+            elif host is not None:
+                session.output.warning(
+                    f"{ref.name} also contains the old value, for host {host}; if that is the same server, {also}"
+                )
+            else:
+                session.output.warning(f"{ref.name} also contains the old value and will not be updated; {also}")
+    with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
+        _warn_of_team_copies(session, task)
+
+
+def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
+    """Warn of other entries with the old value in the team file, or with ``--store team`` in the user's own store."""
+    other = find_other_copies(session)
+    if other is None:
+        return
+    secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
+    for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
+        if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
+            edit = f"`fw edit --store {other.operations.name} {format_ref_arguments(ref)}`"
+            session.output.warning(
+                f"{ref} in {other.place} also contains the old value and will not be updated; update it with {edit}"
+            )
+
+
+@contextmanager
+def warn_of_kept_secrets(session: Session, task: RotationTask) -> Iterator[None]:
+    """Around the rotation of a leaked entry: warn of the secrets in it that have leaked too, and were not replaced."""
+    before = _read_secrets(session, task.ref) if task.leaked else {}
+    yield
+    after = _read_secrets(session, task.ref) if len(before) > 1 else {}
+    if kept := [name for text, name in after.items() if text in before]:
+        session.output.warning(
+            f"{label_secret(session, task.ref)} still contains other leaked secrets; replace {', '.join(kept)} too"
+        )
+
+
+def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
+    """The names of the secrets within an entry, by their texts."""
+    with suppress(CorruptError):  # it is no text
+        if (value := session.run(session.operations.get(ref))) is not None:
+            found = find_secret_parts(value.reveal())
+            value.wipe()
+            return {part.text: part.name for part in found if found.is_certain}
+    return {}
+
+
+def _format_edit_command(session: Session, ref: Ref) -> str:
+    return f"`fw edit {format_ref_arguments(ref)}{session.store_option}`"
+
+
+def describe_rotation(session: Session, journal: Journal[RotationRecord], *, remind: bool = True) -> str:
+    """The outcome of a rotation, in a sentence.
+
+    Args:
+        remind: whether to remind a person of the old value, which they have to revoke.
+    """
+    (rotated,) = journal.items
+    name = label_secret(session, rotated.ref)
+    if journal.stage is Stage.UNDOING:
+        return f"restored the old value of {name}"
+    if journal.stage is Stage.DONE:
+        done = f"rotated {name} (store: {session.store})"
+        if remind and rotated.driver == "by-hand" and "check" not in rotated.options:  # the issuer could not be asked
+            page = rotated.options.get("page")
+            return (
+                f"{done}; the old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}"
+            )
+        return done
+    until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
+    resume = f"{rotated.command('--resume')}{session.store_option}"
+    return f"the rotation of {name} is waiting; run `{resume}` {until} to finish it"
+
+
+def build_rotations_result(
+    session: Session,
+    journals: Sequence[Journal[RotationRecord]],
+    note: str | Sequence[str],
+    *,
+    state: str | None = None,
+    listed: bool = False,
+    status: int = 0,
+    failure: BaseException | None = None,
+) -> Result[RotationsShown]:
+    """The result of a command.
+
+    Args:
+        state: the state of all of them, if the journals do not have it.
+        listed: whether a table shows them.
+    """
+    rows = [_build_row(journal, state or describe_state(journal)) for journal in journals]
+    document = {"store": session.store, "rotations": rows, "planned": [], "dry_run": session.dry_run}
+    table = Table(
+        ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
+        [
+            (
+                label_secret(session, Ref(row["service"], row["name"])),
+                row["state"],
+                row["driver"],
+                *(
+                    format_local(row[key] and datetime.fromisoformat(row[key]), seconds=True)
+                    for key in ("begun", "waits_until")
+                ),
+            )
+            for row in rows
+        ],
+    )
+    return Result(
+        lambda: cast("RotationsShown", document),
+        table=table if rows and listed else None,
+        note=note,
+        status=status,
+        failure=failure,
+    )
+
+
+def _build_row(journal: Journal[RotationRecord], state: str) -> Mapping[str, Any]:
+    (rotated,) = journal.items
+    waits = rotated.waits_until if state in ("installed", "draining") else None
+    return {
+        "service": rotated.service,
+        "name": rotated.names[0],
+        "also": list(rotated.names[1:]),
+        "driver": rotated.driver,
+        "state": state,
+        "begun": format_iso_seconds(journal.begun),
+        "waits_until": None if waits is None else format_iso_seconds(waits),
+    }

@@ -1,0 +1,122 @@
+"""Revoke a secret's previous values, or record that you have revoked them.
+
+`fw scan` and `fw prove` keep searching for a secret's previous values until they are revoked. GitHub, GitLab, Slack,
+npm, crates.io and Google can revoke a token that is sent to them, and this command asks before it sends one. For other
+issuers, it explains how to revoke the value and asks whether you have done so. The secret's current value is not
+changed.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, argument, flag, option
+from ....cli.results import Result
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import format_command_argument, resolve_for_changing
+from ....cli.secrets.team_changes import choose_session, find_other_copies
+from ....cli.session import Session
+from ....errors import InteractionRequiredError, NotFoundError
+from ....records import leaks
+from . import revoking
+
+if TYPE_CHECKING:
+    from ....model import Ref
+    from .documents import Revoked
+
+
+class Options(DryRunOptions):
+    EXCLUSIVE = (("by_hand", "undo", "yes"), ("by_hand", "at"), ("undo", "at"))
+
+    name: str = argument("NAME", "name of the secret")
+    by_hand: bool = flag(
+        "--done", help="record that you have revoked the values yourself, so that `fw scan` stops searching for them"
+    )
+    undo: bool = flag("--undo", help="mark the values as valid again, so that `fw scan` searches for them")
+    at: str | None = option(
+        "--at", "URL", "URL of a self-hosted issuer, such as your own GitLab server", read=revoking.parse_issuer_url
+    )
+    yes: bool = flag("--yes", "-y", help="send the values to their issuer without asking for confirmation")
+
+
+def run(session: Session, options: Options) -> Result[Revoked]:
+    if not options.undo:
+        session.allow_protected()
+    if find_other_copies(session) is not None and not revoking.list_old_values(
+        session, resolve_for_changing(session, options.name)
+    ):
+        session = choose_session(session, options.name)
+    ref = resolve_for_changing(session, options.name)
+    if options.undo:
+        return _undo(session, options, ref)
+    old = revoking.list_old_values(session, ref)
+    if not old:
+        if not session.run(session.operations.exists(ref)):
+            raise session.operations.missing(ref)
+        rotate = f"to replace the current value, run `fw rotate {format_command_argument(session, ref)} --leaked`"
+        return _build_result(
+            session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}"
+        )
+    if not options.dry_run and (other := find_other_copies(session)) is not None:
+        other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
+    notes, left, how = revoking.RevocationOutcome([], old)
+    if not options.by_hand:
+        notes, left, how = revoking.revoke_at_issuer(session, ref, old, options.at, yes=options.yes)
+    if left and not options.dry_run:
+        if not options.by_hand:
+            _confirm_revoked(session, ref, how, notes)
+        revoking.mark_revoked(session, ref, left)
+    if left:
+        noted = "would mark" if options.dry_run else "noted"
+        notes.append(
+            f"{noted} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores "
+            "revoked values)"
+        )
+    return _build_result(session, ref, len(old), notes)
+
+
+def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
+    if options.dry_run:
+        return _build_result(
+            session, ref, 0, f"would mark the old values of {label_secret(session, ref)} as valid again"
+        )
+    number = session.run(leaks.undo_revocation(session.operations, ref))
+    if not number:
+        raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
+    return _build_result(
+        session, ref, 0, f"`fw scan` will search for {_format_old_values(number)} of {label_secret(session, ref)} again"
+    )
+
+
+def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
+    """Ask whether a person has revoked what is left, once they know what has become of the rest.
+
+    Raises:
+        InteractionRequiredError: they have not, or there is no prompt.
+    """
+    while notes:
+        session.output.note(notes.pop(0))
+    if not (session.at_terminal and session.prompts.confirm(f"{how} Have you revoked it?")):
+        raise session.operations.error(
+            InteractionRequiredError,
+            f"an old value may still be valid. {how}",
+            ref,
+            hint=f"after revoking it, run `fw revoke {format_command_argument(session, ref)} --done`",
+        )
+
+
+def _format_old_values(number: int) -> str:
+    return "the old value" if number == 1 else f"{number} old values"
+
+
+def _build_result(session: Session, ref: Ref, revoked: int, note: str | list[str]) -> Result[Revoked]:
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "revoked": revoked,
+            "dry_run": session.dry_run,
+        },
+        note=note,
+    )

@@ -1,0 +1,214 @@
+"""Revoke the old values of an entry at their issuer, or have a person do it and confirm it.
+
+`revoke` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ....cli.output import escape_text
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import format_command_argument
+from ....cli.secrets.team_changes import find_other_copies
+from ....detection.tokens import find_all
+from ....errors import ConflictError, FactoryWagerError
+from ....model import Secret
+from ....operations.previous_versions import PreviousVersion, find_previous_versions
+from ....records import leaks
+from ....stores.origin import parse_origin
+from .. import revocation
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from ....model import Ref
+
+
+def parse_issuer_url(text: str) -> str:
+    """The address of an issuer's server, which may be below a path.
+
+    Raises:
+        ArgumentValueError: the text is not an address, or the server has no TLS and is on another machine.
+    """
+    found = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
+    server, path = (text, "") if found is None else found.groups()
+    hint = "use the form https://HOST[:PORT][/PATH]"
+    return parse_origin(server, 443 if server.startswith("https") else 80, "the issuer's URL", hint) + path
+
+
+class RevocationOutcome(NamedTuple):
+    """The outcome for old values.
+
+    Attributes:
+        notes: messages for the user.
+        left: the values that may still be valid, as a whole or in part.
+        how: instructions for revoking what is left of them by hand.
+    """
+
+    notes: list[str]
+    left: list[PreviousVersion]
+    how: str = ""
+
+
+def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
+    """The earlier values of an entry that may still be valid, without one that it has again."""
+    was_locked = not session.unlocker.keys
+    known = session.run(leaks.read_leak_records(session.operations))
+    kept = session.run(find_previous_versions(session.operations, {ref}, known, asks=True, decrypts=True)).values
+    present = session.run(session.operations.get_readable(ref.service, [ref.name])).get(ref.name)
+    if was_locked and session.unlocker.keys:  # now the leak records can be compared exactly
+        return list_old_values(session, ref)
+    return [each for each in kept if each.value is None or each.value != present]
+
+
+def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
+    """Write down that these values are revoked."""
+    values = [each.value for each in old if each.value is not None]
+    lost = [each.leak for each in old if each.leak is not None]
+    session.run(leaks.record_revocation(session.operations, ref, values, int(time.time()), lost))
+
+
+def revoke_at_issuer(
+    session: Session, ref: Ref, old: Sequence[PreviousVersion], at: str | None, *, yes: bool = False
+) -> RevocationOutcome:
+    """Send the tokens in old values to issuers that revoke what they are sent, after a question.
+
+    Args:
+        at: the address of the issuer's server, in place of its own.
+        yes: ask no question.
+
+    Raises:
+        ConflictError: an entry has one of them now; the other tokens of that value were sent.
+        StoreError: it is not known whether the issuer has revoked one.
+    """
+    sender = _TokenRevoker(session, ref, at, yes=yes)
+    left = []
+    try:
+        for each in old:
+            if not sender.revoke_value(each):
+                left.append(each)
+            if sender.holders:
+                raise session.operations.error(
+                    ConflictError,
+                    f"did not revoke the old value because it is still used by {', '.join(sender.holders)}",
+                    ref,
+                    hint="store a new value there first",
+                )
+    except FactoryWagerError:
+        for note in sender.notes:
+            session.output.note(note)
+        raise
+    return RevocationOutcome(sender.notes, left, " ".join(dict.fromkeys(sender.how)))
+
+
+class _TokenRevoker:
+    """Revokes the old values of one entry, token by token.
+
+    Attributes:
+        notes, how: see `RevocationOutcome`.
+        holders: the entries that still use one of the tokens.
+    """
+
+    def __init__(self, session: Session, ref: Ref, at: str | None, *, yes: bool) -> None:
+        self._session = session
+        self._ref = ref
+        self._at = at
+        self._yes = yes
+        self._known = session.run(leaks.read_leak_records(session.operations))
+        self._outcomes: dict[str, bool] = {}  # by token: several old values may have the same one
+        self.notes: list[str] = []
+        self.how: list[str] = []
+        self.holders: dict[str, None] = {}
+
+    def revoke_value(self, old: PreviousVersion) -> bool:
+        """Revoke and record what issuers revoke; returns whether that was every secret in the value."""
+        issued, others = revocation.find_secrets(old.value, self._at)
+        is_single = len(issued) + len(others) == 1
+        # --at is the server of one issuer, which must not get the tokens of another
+        is_ambiguous = self._at is not None and len({each.interface.issuer for each in issued}) > 1
+        if is_ambiguous:
+            self.notes.append(
+                "the old value contains tokens from several issuers, so you must confirm each token before it is sent "
+                "to the --at server"
+            )
+        name = escape_text(label_secret(self._session, self._ref))
+        revoked: list[Secret] = []
+        is_done = False
+        try:
+            for number, each in enumerate(issued, 1):
+                what = f"{'' if is_single else f'token {number} in '}the old value of {name}"
+                if not is_single and self._known.is_revoked(Secret(each.credential)):
+                    self._outcomes[each.credential] = True
+                if each.credential not in self._outcomes:
+                    self._outcomes[each.credential] = self._send(each, what, yes=self._yes and not is_ambiguous)
+                    revoked += [Secret(each.credential)] if self._outcomes[each.credential] else []
+            valid = [each.credential for each in issued if not self._outcomes[each.credential]]
+            self.how += [*(token.revoke for each in valid for token, _ in find_all(each)), *others]
+            is_done = not valid and not others
+        finally:
+            if is_done and not self._session.dry_run:
+                mark_revoked(self._session, self._ref, [old])
+            elif revoked and not self._session.dry_run:  # so that a second attempt sends only the rest
+                self._session.run(
+                    leaks.record_revocation(self._session.operations, self._ref, revoked, int(time.time()))
+                )
+        return is_done
+
+    def _send(self, issued: revocation.RevocableToken, what: str, *, yes: bool) -> bool:
+        """Send one token, if the user agrees and no entry has it; returns whether it is revoked."""
+        session, issuer = self._session, issued.interface.issuer
+        side_effect = issued.interface.side_effect
+        if side_effect and (yes or session.dry_run):
+            session.output.warning(side_effect)
+        if session.dry_run:
+            self.notes.append(f"would send {what} to {issued.at} for {issuer} to revoke")
+            return True
+        question = f"{side_effect} Send {what} to {issued.at} so that {issuer} revokes it?".lstrip()
+        if not yes and not (session.at_terminal and session.prompts.confirm(question)):
+            return False
+        if holders := self._find_holders(issued.credential):
+            self.holders |= dict.fromkeys(holders)
+            return False
+        if session.run(revocation.revoke(session.operations, issued)):
+            self.notes.append(f"{issuer} revoked {what}")
+            return True
+        if reasons := issued.interface.forbidden:
+            self.notes.append(f"{issued.at} did not revoke {what}: {reasons}")
+            return False
+        self.notes.append(
+            f"{issued.at} does not recognize {what}: it is already revoked, or was issued by another server (use --at "
+            f"URL)"
+        )
+        return False
+
+    def _find_holders(self, credential: str) -> list[str]:
+        """The entries that use a token now, also in the team file."""
+        session = self._session
+        found = list(map(str, session.run(revocation.find_holders(session.operations, self._ref, credential))))
+        if (other := find_other_copies(session)) is not None:
+            with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
+                there = session.run(revocation.find_holders(other.operations, self._ref, credential))
+                found += [f"{ref} in {other.place}" for ref in there]
+        return found
+
+
+def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
+    """Revoke the leaked value at the end of `rotate --leaked`; returns messages for the user.
+
+    The entry has its new value by now, so no failure here fails the command.
+    """
+    old = [each for each in list_old_values(session, ref) if each.leak is not None]
+    try:
+        notes, left, how = revoke_at_issuer(session, ref, old, at)
+    except FactoryWagerError as error:
+        notes, left, how = [error.message], old, ""
+    if left:
+        then = f"{how} Then run" if how else "To try again, run"
+        notes.append(
+            f"the old value stays valid until it is revoked. {then} `fw revoke {format_command_argument(session, ref)}`"
+        )
+    return notes

@@ -1,0 +1,343 @@
+"""Rotate a secret: update the target system and the store, then revoke the old value.
+
+The target is the system that accepts the secret, such as a database, and a driver makes the change there. Choose the
+driver with `--driver` or in factorywager.toml. It is detected automatically for database URLs, tokens from known
+issuers, and secrets stored by `fw generate-jwt` and `fw store-db`. For any other secret, `--leaked` prompts you for
+the new value. `--driver by-hand` always does: you create the value at its issuer, and paste it in.
+
+Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
+restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.
+
+`--due` is meant for scheduled jobs. It resumes unfinished rotations, then rotates the secrets that are due according
+to factorywager.toml.
+
+After an incident, first clean the affected machine or move to another one. `--leaked --all` then works through every
+secret in the store as a checklist; run it again to continue. It exits with 22 while secrets are left.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Sequence
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from ....api import database
+from ....cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
+from ....cli.project import current
+from ....cli.results import Result
+from ....cli.secrets.declaration_rules import warn_if_invalid
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import (
+    find_named_declaration,
+    find_project,
+    format_command_argument,
+    list_declarations,
+    resolve_for_changing,
+    select_service,
+)
+from ....cli.secrets.remaining_values import warn_if_hidden, warn_if_unused
+from ....cli.secrets.team_changes import choose_session, find_other_copies
+from ....cli.session import Session
+from ....cli.terminal.secret_input import read_secret
+from ....cli.times import parse_duration_option
+from ....errors import ArgumentValueError, NotFoundError
+from ....model import Ref, standard_names
+from ....project.trust import Trust
+from ....system.timers import AUTO, KINDS
+from ..drivers import DRIVERS, detect_driver, make
+from ..rotations import Rotations, RotationTask
+from ..schedule import plan_rotations
+from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
+from .revoking import parse_issuer_url, revoke_after_leak
+
+if TYPE_CHECKING:
+    from .documents import RotationsShown
+
+_UNCHECKED_DRIVERS: Final = ("by-hand", "generated")  # drivers whose new values no server has judged
+_VERBS: Final = ("resume", "undo", "status", "due", "plan", "install_timer")
+
+
+def _parse_driver_option(text: str) -> tuple[str, str]:
+    key, found, value = text.partition("=")
+    if not key or not found:
+        raise ArgumentValueError("expected KEY=VALUE")
+    return key, value
+
+
+class Options(DryRunOptions, ReadingOptions):
+    EXCLUSIVE = (_VERBS, ("overlap", "leaked"))
+
+    name: str | None = optional("NAME", "name of the secret, or its variable in factorywager.toml")
+    driver: str | None = option(
+        "--driver", "NAME", f"how to rotate the secret: {', '.join(DRIVERS)}, or a driver from a plugin"
+    )
+    given: tuple[tuple[str, str], ...] = repeated(
+        "--with",
+        "KEY=VALUE",
+        "set a driver option (repeatable; repeat a KEY to pass a list)",
+        read=_parse_driver_option,
+    )
+    also: tuple[str, ...] = repeated(
+        "--also", "NAME", "also update this secret, which contains the same value (repeatable)"
+    )
+    overlap: int | None = option(
+        "--overlap", "DURATION", "how long the old value stays valid, for example 12h", read=parse_duration_option
+    )
+    leaked: bool = flag("--leaked", help="the old value has leaked: revoke it immediately and close its open sessions")
+    all: bool = flag("--all", help="with --leaked: replace and revoke every secret, as a checklist that you can resume")
+    yes: bool = flag("--yes", "-y", help="with --all: rotate the secrets that need no input without asking")
+    at: str | None = option(
+        "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=parse_issuer_url
+    )
+    due: bool = flag("--due", help="resume unfinished rotations, then rotate the secrets that are due")
+    plan: bool = flag("--plan", help="show the project's rotation schedule and when each secret is due")
+    resume: bool = flag("--resume", help="continue rotations that were interrupted or are waiting")
+    undo: bool = flag("--undo", help="undo the latest rotation")
+    status: bool = flag("--status", help="show rotations that are in progress or can be undone")
+    install_timer: str | None = option(
+        "--install-timer",
+        "KIND",
+        f"set up an hourly `fw rotate --due` for this project with one of: {', '.join(KINDS)} (default: the system's "
+        f"scheduler)",
+        choices=KINDS,
+        implied=AUTO,
+    )
+    no_wait: bool = flag("--no-wait", help="with --resume: revoke the old value now instead of waiting")
+    force: bool = flag(
+        "--force",
+        help="with --resume or --undo: overwrite values that changed after the rotation started; "
+        "with --all: start a new checklist",
+    )
+
+    def check(self) -> None:
+        """Refuse options that would have no effect.
+
+        Raises:
+            ArgumentValueError: there is one, or no entry is named.
+        """
+        heeds = {
+            "resume": ("name", "no_wait", "force", "dry_run"),
+            "undo": ("name", "force", "dry_run"),
+            "status": ("name",),
+            "due": ("dry_run", "profile", "reason"),
+            "plan": ("profile", "reason"),
+            "install_timer": ("profile", "dry_run"),
+        }
+        if self.install_timer == AUTO and self.name is not None:  # probably a mistyped scheduler
+            raise ArgumentValueError(
+                f"--install-timer does not accept a secret name; expected a scheduler: {', '.join(KINDS)}"
+            )
+        if self.all:
+            if not self.leaked:
+                raise ArgumentValueError("--all requires --leaked", hint="to rotate on a schedule, use --due")
+            last = ("resume",) if self.resume else ("force",)
+            self.reject_other_options("--all", besides=("leaked", "yes", "dry_run", "profile", "reason", *last))
+            return
+        if self.yes:
+            raise ArgumentValueError("--yes requires --leaked --all")
+        for verb in _VERBS:
+            if getattr(self, verb):
+                self.reject_other_options(_format_flag(verb), besides=heeds[verb])
+                return
+        if self.name is None:
+            raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_format_flag, _VERBS))}")
+        if self.at is not None and not self.leaked:
+            raise ArgumentValueError("--at requires --leaked")
+        if self.no_wait or self.force:
+            raise ArgumentValueError("--no-wait requires --resume, and --force requires --resume or --undo")
+
+
+def _format_flag(verb: str) -> str:
+    return f"--{verb.replace('_', '-')}"
+
+
+def run(session: Session, options: Options) -> Result[RotationsShown]:
+    options.check()
+    if options.install_timer is not None:
+        from .timer import install_rotation_timer
+
+        return install_rotation_timer(session, options, options.install_timer)
+    if options.name is not None:
+        session = choose_session(session, options.name)
+    rotations = Rotations(
+        session.operations, make, os.environ, int(time.time()), ask=partial(read_secret, session, None)
+    )
+    try:
+        if not (options.due or options.plan):
+            session.allow_protected()
+        if options.all:
+            from .incident import IncidentRotation
+
+            perform = partial(_perform_leaked, session, rotations)
+            return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
+        if options.due or options.plan:
+            from .due import rotate_due, show_plan
+
+            if options.plan:
+                return show_plan(session)
+            with _update_copies(session):
+                return rotate_due(session, rotations, dry_run=options.dry_run)
+        if options.status or options.resume or options.undo:
+            with nullcontext() if options.status else _update_copies(session):
+                return _manage_existing(session, options, rotations)
+        return _rotate(session, options, rotations)
+    finally:
+        rotations.close()
+
+
+def _update_copies(session: Session) -> AbstractContextManager[None]:
+    """In a team project, the values that change in this block also reach their copies."""
+    other = None if session.dry_run else find_other_copies(session)
+    return nullcontext() if other is None else other.mirror_changes()
+
+
+def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+    assert options.name is not None  # see `check`
+    if options.also:  # so that the prompt names them too
+        session.allow_protected(resolve_for_changing(session, name) for name in options.also)
+    task = _build_task(session, options, options.name, options.driver)
+    warn_of_copies(session, rotations, task)
+    if options.dry_run:
+        accepted = session.run(rotations.check_writable(task))
+        note = f"would rotate {label_secret(session, task.ref)} (store: {session.store})"
+        return build_rotations_result(
+            session, [], note if accepted else f"{note}; the target already rejects its current value"
+        )
+    with _update_copies(session), warn_of_kept_secrets(session, task):
+        journal = session.run(rotations.rotate(task))
+    if task.driver in _UNCHECKED_DRIVERS and list_declarations(session, task.ref):
+        new = session.run(session.operations.require(task.ref))
+        warn_if_invalid(session, task.ref, new)
+        new.wipe()
+    warn_if_unused(session, task.ref)
+    if not task.leaked:
+        return build_rotations_result(session, [journal], describe_rotation(session, journal))
+    session.output.note(describe_rotation(session, journal, remind=False))  # before a question
+    return build_rotations_result(session, [journal], revoke_after_leak(session, task.ref, options.at))
+
+
+def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) -> None:
+    """Rotate one secret of the checklist."""
+    warn_of_copies(session, rotations, task)
+    with _update_copies(session), warn_of_kept_secrets(session, task):
+        journal = session.run(rotations.rotate(task))
+    warn_if_hidden(session, task.ref)
+    session.output.note(describe_rotation(session, journal, remind=False))
+
+
+def _build_task(session: Session, options: Options, name: str, driver: str | None) -> RotationTask:
+    """The task from the options, completed from the project's file.
+
+    Raises:
+        ArgumentValueError: neither names a driver, and none fits the value.
+    """
+    ref, given = resolve_for_changing(session, name), _group_options(options.given)
+    also = tuple(resolve_for_changing(session, each).name for each in options.also)
+    if driver is None and (said := _find_declared_task(session, name, ref)) is not None:
+        return said._replace(
+            options={**said.options, **given},
+            also=(*said.also, *also),
+            overlap=said.overlap if options.overlap is None else options.overlap,
+            leaked=options.leaked,
+        )
+    if driver is None:
+        driver, usual = _detect_driver(session, ref)
+        given = {**usual, **given}
+    if driver is None and options.leaked:  # as `scan` and `status` propose it for any entry
+        driver = "by-hand"
+    if driver is None:
+        raise _explain_missing_driver(session, ref)
+    here = os.getcwd()
+    return RotationTask(ref, driver, given, here, also, options.overlap, options.leaked)
+
+
+def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
+    """The error for a secret that no driver fits, with the two commands that the user most likely wants."""
+    name = label_secret(session, ref)
+    typed = format_command_argument(session, ref) if name == str(ref) else f"{name}{session.store_option}"
+    return ArgumentValueError(
+        f"don't know how to rotate {name}\n"
+        f"  to generate a random value:   fw rotate {typed} --driver generated\n"
+        f"  to enter a new one yourself:  fw rotate {typed} --driver by-hand",
+        hint="run `fw rotate --help` to see the drivers for databases, AWS, SSH and more",
+    )
+
+
+def _detect_driver(session: Session, ref: Ref) -> tuple[str | None, dict[str, str]]:
+    """The driver for the value itself, or for the command that stores such an entry, and that driver's options."""
+    driver = detect_driver(session.run(session.operations.require(ref)))
+    if driver is None and ref.name == standard_names.JWT_KEY:
+        return "generated", {}
+    if driver is None and ref.name in (standard_names.DATABASE[3], standard_names.MIGRATED_DATABASE[3]):
+        with suppress(NotFoundError):
+            return "postgresql", {
+                "url": session.run(database.load(session.operations, ref.service)).url_without_password()
+            }
+    return driver, {}
+
+
+def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask | None:
+    """The task that the manifest has for an entry."""
+    declaration = find_named_declaration(session, name)
+    project = find_project(session, session.service if declaration else ref.service)
+    declaration = declaration or next(iter(list_declarations(session, ref)), None)
+    if project is None or declaration is None:
+        return None
+    with closing(current.create_resolver(session, project)) as resolver:
+        planned = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(project), [declaration.variable]))
+    if not planned:
+        raise session.operations.missing(ref)
+    task = planned[0].require_task()
+    return task and task._replace(ref=ref)
+
+
+def _group_options(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
+    """The options by name: a text, or a list of texts."""
+    found: dict[str, list[str]] = {}
+    for key, value in given:
+        found.setdefault(key, []).append(value)
+    return {key: values[0] if len(values) == 1 else values for key, values in found.items()}
+
+
+def _manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+    """Show, resume or undo rotations: those of the services in use, or of the named entry."""
+    own = [select_service(session, each) for each in session.services] if options.undo else session.services
+    services = {*own, session.shared_service}
+    names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
+    found = [
+        journal
+        for journal in session.run(rotations.journals())
+        if journal.items[0].service in services and (names is None or not names.isdisjoint(journal.items[0].names))
+    ]
+    if options.status:
+        note = () if found else "no rotations in progress, and none to undo"
+        return build_rotations_result(session, found, note, listed=True)
+    if options.resume:
+        from .due import resume_rotations
+
+        found = [journal for journal in found if journal.unfinished]
+        if options.dry_run or not found:
+            note = (
+                f"would resume {len(found)} rotation{'' if len(found) == 1 else 's'}"
+                if found
+                else "no rotations to resume"
+            )
+            return build_rotations_result(session, found, note)
+        return resume_rotations(session, rotations, found, waits=not options.no_wait, force=options.force)
+    if not found:
+        raise NotFoundError("no rotation to undo", service=session.service, name=options.name)
+    journal = found[-1]
+    name = label_secret(session, journal.items[0].ref)
+    if options.dry_run:
+        session.run(rotations.check_undo(journal, force=options.force))
+        return build_rotations_result(session, [journal], f"would undo the rotation of {name}")
+    is_back = session.run(rotations.undo(journal, force=options.force))
+    note = (
+        f"restored the old value of {name}"
+        if is_back
+        else f"canceled the rotation of {name} and kept the newer value that was stored after it started"
+    )
+    return build_rotations_result(session, [journal], note, state="undone")

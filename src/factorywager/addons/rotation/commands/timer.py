@@ -1,0 +1,40 @@
+"""`rotate --install-timer`: schedule the rotation of a project's secrets when they are due."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from ....cli.project import current
+from ....cli.timers import install, warn_if_passphrase_needed
+from ....errors import NotFoundError
+from ....system.timers import ScheduledCommand, hash_timer_name
+
+if TYPE_CHECKING:
+    from ....cli.results import Result
+    from ....cli.session import Session
+    from .documents import RotationsShown
+    from .rotate import Options
+
+_FORWARDED_OPTIONS: Final = ("store", "service", "profile")  # options that the timer's command gets
+
+
+def install_rotation_timer(session: Session, options: Options, kind: str) -> Result[RotationsShown]:
+    """`rotate --install-timer`, for the project of the current directory."""
+    warn_if_passphrase_needed(session)
+    try:
+        directory = current.project(session).root
+    except NotFoundError:
+        directory = os.getcwd()
+    timer = ScheduledCommand(
+        f"factorywager-rotate-{hash_timer_name(directory)}",
+        f"Rotate the secrets that are due in {directory}",
+        directory,
+        ("rotate", "--due", "--quiet", *options.to_arguments(_FORWARDED_OPTIONS)),
+        session.settings.given(),
+    )
+
+    def document(made: str) -> RotationsShown:
+        return {"store": session.store, "rotations": [], "planned": [], "timer": made, "dry_run": session.dry_run}
+
+    return install(session, timer, kind, options, document)

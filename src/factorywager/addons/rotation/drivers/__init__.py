@@ -1,0 +1,120 @@
+"""The targets whose credentials can be rotated: a module for each, with ``OPTIONS`` and ``make``.
+
+An installed package adds one by an entry point in the group ``factorywager.drivers`` that leads to such a module
+(docs/guides/providers.md).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from importlib import import_module
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, Final
+
+from ....detection.tokens import GENERAL, identify_token_in_buffer
+from ....errors import ArgumentValueError, CorruptError
+from ....flow import Flow
+from ....matching.logins import find_logins
+from ....model import Secret
+from ....model.suggestions import suggest_name
+from ....stores.plugins import Plugins
+from ..driver import Driver, Means
+
+if TYPE_CHECKING:  # as in `stores.provider`
+    from . import (  # noqa: F401
+        aws,
+        by_hand,
+        command,
+        generated,
+        jwks,
+        mariadb,
+        openbao,
+        postgresql,
+        rabbitmq,
+        redis,
+        ssh,
+    )
+
+DRIVERS: Final = MappingProxyType(
+    {
+        "generated": "a random value that no other system needs to be told about",
+        "postgresql": "the password of a PostgreSQL role, or of two alternating roles",
+        "mariadb": "the password of a MariaDB or MySQL user",
+        "redis": "the password of a Redis user",
+        "rabbitmq": "the password of a RabbitMQ user, or of two alternating users",
+        "openbao": "an OpenBao or HashiCorp Vault token, AppRole secret ID or static role password",
+        "aws": "an AWS IAM access key, or a secret that AWS Secrets Manager rotates",
+        "ssh": "an SSH private key",
+        "jwks": "a private key for signing tokens, and its public JWKS file",
+        "by-hand": "a value that you create, enter and revoke yourself",
+        "command": "anything that your own script can change",
+    }
+)
+
+
+# The names of the servers in URLs and documents.
+ENGINES: Final = MappingProxyType(
+    {
+        "postgresql": "postgres|pgsql|psql",
+        "mariadb": "maria|mysql",
+        "redis": "redis|valkey",
+        "rabbitmq": "amqp|rabbit",
+    }
+)
+_PLUGINS: Final = Plugins("factorywager.drivers", "driver")
+
+
+def detect_driver(value: Secret) -> str | None:
+    """The driver for a value that shows by itself what accepts it: a database's login, or a token of a known issuer."""
+    with suppress(CorruptError):  # it is not text
+        for access in find_logins(Secret(value.bytes).reveal()):
+            for name, engines in ENGINES.items():
+                if access.is_certain and re.search(engines, access.engine):
+                    return name
+    with value.bytes as view:
+        token = identify_token_in_buffer(view)
+    return None if token is None or token in GENERAL else "by-hand"
+
+
+def names() -> tuple[str, ...]:
+    """All drivers, those of this package first."""
+    return (*DRIVERS, *(name for name, _ in _PLUGINS.list_declared() if name not in DRIVERS))
+
+
+def make(name: str, means: Means) -> Flow[Driver]:
+    """The driver of that name.
+
+    Raises:
+        ArgumentValueError: there is no such driver, or an option is wrong.
+        UnavailableError: an installed package declares it, and it cannot be used.
+    """
+    module = import_module(f".{name.replace('-', '_')}", __name__) if name in DRIVERS else _load_plugin(name)
+    for option in means.options:
+        if option not in module.OPTIONS:
+            known = ", ".join(module.OPTIONS)
+            raise ArgumentValueError(
+                f"unknown option for the `{name}` driver{_suggest_name(option, module.OPTIONS)}",
+                hint=f"use one of: {known}" if known else "remove the option; this driver has none",
+            )
+    made: Driver = yield from module.make(means)
+    return made
+
+
+def _suggest_name(word: str, known: Iterable[str]) -> str:
+    near = suggest_name(word, known)
+    return "" if near is None else f"; did you mean `{near}`?"
+
+
+def _load_plugin(name: str) -> Any:
+    found = _PLUGINS.load(name)
+    if found is None:
+        raise ArgumentValueError(
+            f"unknown driver{_suggest_name(name, names())}", hint=f"use one of: {', '.join(names())}"
+        )
+    module, advice = found
+    lacking = [member for member in ("OPTIONS", "make") if not hasattr(module, member)]
+    if lacking:
+        raise _PLUGINS.make_error(name, f"lacks {', '.join(lacking)}", advice)
+    return module

@@ -1,0 +1,112 @@
+"""Rotate a random value that no other system has to be told about, such as a session signing key."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ....errors import ArgumentValueError
+from ....flow import Flow
+from ....model import Secret
+from ....project.generation import generate_random
+from ..driver import Facts, Means
+from ..embedded_secret import MEMBER_OPTION, extract_secret, replace_secret
+
+OPTIONS: Final = {
+    "kind": "password, hex, base64 or uuid (default: password, or hex if the old value is hex and no option is set)",
+    "length": "number of characters for a password, or of random bytes for other kinds (default: 32)",
+    "characters": "characters to use in a password (default: letters and digits)",
+    **MEMBER_OPTION,
+}
+
+_KINDS: Final = ("password", "hex", "base64", "uuid")
+_HEX: Final = frozenset(b"0123456789abcdef")
+_PRIVATE_KEY: Final = re.compile(rb"-----BEGIN [A-Z0-9 ]*PRIVATE KEY")
+_MAX_LENGTH: Final = 4096  # characters or bytes
+
+
+def make(means: Means) -> Flow[Generated]:
+    """The driver."""
+    yield from ()
+    return Generated(means.options)
+
+
+def read_recipe(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The recipe for `generation.generate_random`.
+
+    Raises:
+        ArgumentValueError: an option is not valid.
+    """
+    kind, length = options.get("kind", "password"), str(options.get("length", 32))
+    if kind not in _KINDS:
+        raise ArgumentValueError(f"invalid `kind`: expected one of {', '.join(_KINDS)}")
+    if not length.isdecimal() or not 16 <= int(length) <= _MAX_LENGTH:  # 16 hexadecimal digits would be 64 bits
+        raise ArgumentValueError(f"invalid `length`: expected an integer between 16 and {_MAX_LENGTH}")
+    recipe = {"kind": kind, "length": int(length)}
+    return recipe | ({"characters": options["characters"]} if "characters" in options else {})
+
+
+def _infer_hex_recipe(old: Secret) -> dict[str, Any] | None:
+    """The recipe of a key in hexadecimal digits, which its readers decode; ``None`` for any other value."""
+    with old.bytes as view:
+        is_hex = 32 <= len(view) <= _MAX_LENGTH and len(view) % 2 == 0 and all(byte in _HEX for byte in view)
+        return {"kind": "hex", "length": len(view) // 2} if is_hex else None
+
+
+class Generated:
+    """Generates a new random value; only the store changes. Also the base class of most other drivers.
+
+    Args:
+        options: of those in `OPTIONS`.
+    """
+
+    facts = Facts(answers=False)
+
+    def __init__(self, options: Mapping[str, Any]) -> None:
+        self._recipe = read_recipe(options)
+        self._is_given = bool(options.keys() - MEMBER_OPTION.keys())
+        self._member = options.get("member")
+
+    def check(self, old: Secret) -> Flow[None]:
+        yield from ()
+        if type(self).mint is Generated.mint:
+            self.secret(old)
+
+    def mint(self, old: Secret, identity: str) -> Flow[Secret]:
+        """The entry with a random value in the place of its secret."""
+        yield from ()
+        return replace_secret(old, self.draw(self.secret(old)), self._member)
+
+    def secret(self, old: Secret) -> Secret:
+        """The part of an entry that is replaced.
+
+        Raises:
+            ArgumentValueError: there is none that can be; see `extract_secret`.
+        """
+        secret = extract_secret(old, self._member)
+        with secret.bytes as view:
+            if _PRIVATE_KEY.search(view) is not None:
+                raise ArgumentValueError(
+                    "cannot replace a private key with a random value",
+                    hint="generate a new key with `--driver ssh` or `--driver jwks`",
+                )
+        return secret
+
+    def draw(self, old: Secret) -> Secret:
+        """A random value like an old one."""
+        return Secret(generate_random(self._recipe if self._is_given else _infer_hex_recipe(old) or self._recipe))
+
+    def install(self, new: Secret, old: Secret | None) -> Flow[None]:
+        yield from ()
+
+    def verify(self, value: Secret) -> Flow[bool]:
+        yield from ()
+        return True
+
+    def drain(self, old: Secret) -> Flow[bool]:
+        yield from ()
+        return True
+
+    def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
+        yield from ()

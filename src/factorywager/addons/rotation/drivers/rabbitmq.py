@@ -1,0 +1,180 @@
+"""The password of a user of RabbitMQ, which accepts one at a time; or of two users that take turns.
+
+It is changed through the server's management interface, which gets a salted hash that is made here, and tested by a
+login like those of programs.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from base64 import b64decode, b64encode
+from collections.abc import Mapping
+from functools import partial
+from typing import Any, Final
+from urllib.parse import SplitResult, quote, urlsplit
+
+from ....detection.login import Login
+from ....errors import ArgumentValueError, ConflictError, PlatformError
+from ....flow import Flow
+from ....model import Secret
+from ....system.database_tls.policy import TlsMode
+from ....system.http import HttpClient, HttpRequest
+from ...databases.amqp_session import AmqpSession
+from ..driver import Facts, Means
+from . import ENGINES, server
+from .server import ServerDriver
+
+OPTIONS: Final = {
+    "users": "two users to alternate between (pass the option twice); the secret holds the URL of one of them",
+    "management": "URL of the management API (default: https://HOST:15671, or http://HOST:15672 for localhost)",
+    **server.OPTIONS,
+}
+
+_LOCAL_HOSTS: Final = ("localhost", "127.0.0.1", "::1")
+_NO_PASSWORD: Final = ""  # as the server keeps it for a user that cannot log in with one
+_ALGORITHM: Final = "rabbit_password_hashing_"  # and md5, sha256 or sha512
+_CACHE_SECONDS: Final = (
+    20.0  # seconds; a server with rabbitmq_auth_backend_cache remembers a login for 15, unless it is set
+)
+_SALT: Final = 4  # bytes, as the server has it with all of them
+
+
+class RabbitMqDriver(ServerDriver):
+    """Rotates the password of a RabbitMQ user."""
+
+    schemes = ("amqp", "amqps")
+    engines = ENGINES["rabbitmq"]
+    protocol = "amqp"
+    port = 5672
+    turns = "users"
+    facts = Facts(patience=_CACHE_SECONDS)
+
+    def __init__(self, means: Means) -> None:
+        super().__init__(means)
+        self._management = means.options.get("management")
+        self._client = HttpClient()
+
+    def drain(self, old: Secret) -> Flow[bool]:
+        return self.run_blocking(partial(self._has_no_connections, old.reveal()))
+
+    def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
+        return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
+
+    def connect(self, url: SplitResult, login: Login) -> AmqpSession:
+        policy = self.tls_policy(url)
+        port = url.port or (self.port if policy.mode == TlsMode.DISABLE else 5671)
+        return AmqpSession(url.hostname or "", port, login, policy, self.deadline)
+
+    # --- on the thread that blocks ------------------------------------------------------------------
+
+    def put(self, new: str, old: str | None) -> None:
+        user, password = self.login(new)
+        if self.users and old is not None and not self.accepts(old) and not self.accepts(new):
+            raise ConflictError(
+                f"the password of {self.login(old).user} was changed by someone else during the rotation"
+            )
+        said = self._request("GET", _user_path(user), new, old)
+        known = [self.login(value).password for value in (new, old) if value is not None]
+        if not self.users and old is not None and not any(_matches_hash(said, each) for each in known):
+            raise ConflictError(f"the password of {user} was changed by someone else during the rotation")
+        self._set(user, _hash_password(password, said), said, new, old)
+
+    def examine(self, old: str) -> None:
+        user = self.login(old).user
+        self.accepts(old)  # a server that fails the URL's TLS options must not get a password over HTTP either
+        if not self.users and not self._request("GET", _user_path(user), old)["password_hash"]:
+            raise ConflictError(
+                f"{user} has no password, and setting one would add a new way to log in",
+                hint=f"to use a password, set one with `rabbitmqctl change_password {user}` and store it first",
+            )
+        try:
+            nodes = self._request("GET", "nodes?columns=type", old)
+        except PlatformError:  # not allowed
+            return
+        if nodes and all(node.get("type") == "ram" for node in nodes):
+            raise ConflictError("the server has only RAM nodes, so it would lose the new password on restart")
+
+    def _set(self, user: str | None, kept: str, said: Any, *values: str | None) -> None:
+        """Give a user this password, and leave its other settings, which the server has reported, as they are."""
+        tags = said["tags"] if isinstance(said["tags"], str) else ",".join(said["tags"])
+        body = {"password_hash": kept, "hashing_algorithm": said["hashing_algorithm"], "tags": tags}
+        self._request("PUT", _user_path(user), *values, body=body)
+
+    def _revoke(self, old: str, valid: str, sessions: bool) -> None:
+        user = self.login(old).user
+        if self.users:  # otherwise, the installation of the other password has ended this one
+            self._set(user, _NO_PASSWORD, self._request("GET", _user_path(user), valid), valid)
+        for connection in self._connections(user, valid) if sessions else ():
+            self._request("DELETE", f"connections/{quote(connection, safe='')}", valid)
+
+    def _has_no_connections(self, old: str) -> bool:
+        """Whether the user of a value has no connections."""
+        # the server does not tell with which password a connection of one user began
+        return not self.users or not self._connections(self.login(old).user, old)
+
+    def _connections(self, user: str | None, value: str) -> list[str]:
+        found = self._request("GET", "connections?columns=name,user", value)
+        return [each["name"] for each in found if each.get("user") == user]
+
+    def _request(self, method: str, path: str, *values: str | None, body: object = None) -> Any:
+        """The answer of the management interface to a login that may change passwords.
+
+        Raises:
+            PlatformError: it refuses; ``native`` is its status.
+        """
+        given = [each for each in values if each is not None]
+        # without an admin, the user's own login: the one that works, if it is being changed
+        value = self._admin or next((each for each in given[:-1] if self.accepts(each)), given[-1])
+        login, base = self.login(value), self._management_url(self.server_urls(value)[0])
+        headers = {"Authorization": _basic_auth(login), "Content-Type": "application/json"}
+        data = None if body is None else json.dumps(body).encode()
+        reply = HttpRequest(
+            self._client, method, f"{base}/api/{path}", self.deadline, headers=headers, body=data
+        ).perform()
+        if reply.status in (400, 401, 403, 404) and method != "DELETE":
+            what = "user not found" if reply.status == 404 else f"{login.user} is not allowed to change the password"
+            raise PlatformError(what, native=reply.status)
+        if reply.status >= 300 and reply.status != 404:
+            raise PlatformError(f"{base} returned HTTP {reply.status}; the change may or may not have been made")
+        return json.loads(reply.body or b"null") if reply.status == 200 else None
+
+    def _management_url(self, url: SplitResult) -> str:
+        """The address of the management interface.
+
+        Raises:
+            ArgumentValueError: logins would cross a network in the clear.
+        """
+        host = f"[{url.hostname}]" if ":" in (url.hostname or "") else url.hostname
+        usual = f"http://{host}:15672" if url.hostname in _LOCAL_HOSTS else f"https://{host}:15671"
+        base = str(self._management or usual).rstrip("/")
+        if not base.startswith("https://") and urlsplit(base).hostname not in _LOCAL_HOSTS:
+            raise ArgumentValueError(
+                "the management API does not use TLS, so passwords would be sent unencrypted",
+                hint="specify its HTTPS URL (options=management=https://HOST:15671)",
+            )
+        return base
+
+
+def _user_path(user: str | None) -> str:
+    return f"users/{quote(user or '', safe='')}"
+
+
+def _hash_password(password: str, said: Mapping[str, Any], salt: bytes | None = None) -> str:
+    """A password as the server keeps it, by the algorithm that it has for this user."""
+    salt = os.urandom(_SALT) if salt is None else salt
+    algorithm = str(said["hashing_algorithm"]).removeprefix(_ALGORITHM)
+    return b64encode(salt + hashlib.new(algorithm, salt + password.encode()).digest()).decode()
+
+
+def _matches_hash(said: Mapping[str, Any], password: str) -> bool:
+    kept = said["password_hash"]
+    return bool(kept) and kept == _hash_password(password, said, b64decode(kept)[:_SALT])
+
+
+def _basic_auth(login: Login) -> str:
+    return "Basic " + b64encode(f"{login.user}:{login.password}".encode()).decode()
+
+
+make = RabbitMqDriver.create

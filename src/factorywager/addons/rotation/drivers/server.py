@@ -1,0 +1,356 @@
+"""The base class of drivers for database and queue servers: addresses, credentials and the admin session.
+
+The entry contains credentials and the server's address, as a URL, a connection string or a document. Or it contains
+only a password, and the ``url`` option has the rest.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, ClassVar, Final, Self, TypeVar
+from urllib.parse import SplitResult, quote, unquote, urlencode, urlsplit
+
+from ....detection.login import Login
+from ....errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
+from ....flow import Deadline, Flow, Work
+from ....matching.logins import FoundLogin, find_logins, replace_login
+from ....matching.parts import find_secret_parts
+from ....matching.tls_names import detect_syntax
+from ....model import Ref, Secret
+from ....system.database_tls.options import TLS_SCHEMES, Engine, mark_syntax, read_tls_policy
+from ....system.database_tls.policy import TlsPolicy
+from ..driver import Facts, Means
+from ..embedded_secret import MEMBER_OPTION, ambiguous_secret_error
+from . import ENGINES
+from .generated import Generated
+
+OPTIONS: Final = {
+    "url": "server and user, if the secret does not contain them: SCHEME://USER@HOST:PORT/…",
+    "admin": "secret with the URL of an account that is allowed to change the password (default: the user being "
+    "rotated)",
+    "length": "number of characters in the new password (default: 32)",
+    **MEMBER_OPTION,
+}
+
+# Seconds until a standby has heard of a change, or a pooler has forgotten what it knew.
+PROPAGATION_TIMEOUT: Final = 10.0
+
+_LINE_ENDS: Final = "\r\n"  # which some programs leave behind a password
+_URL: Final = re.compile(r"(?P<scheme>[a-z0-9+]+)://(?:(?P<user>[^/?#]*)@)?(?P<hosts>[^/?#]*)(?P<rest>.*)", re.DOTALL)
+
+T = TypeVar("T")
+
+
+class ServerDriver(Generated):
+    """Rotates the password of one user on one server.
+
+    Attributes:
+        schemes: of its URLs.
+        protocol: decides which TLS defaults apply.
+        engines: an expression for the names of such a server in documents.
+        port: where such servers listen by default.
+        names_user: whether a URL must name the user.
+        turns: the option that names two users who take turns; the server accepts each one's password, so that the old
+            one stays valid for a while.
+    """
+
+    schemes: ClassVar[tuple[str, ...]]
+    protocol: ClassVar[Engine]
+    engines: ClassVar[str]
+    port: ClassVar[int]
+    names_user: ClassVar[bool] = True
+    facts = Facts(patience=PROPAGATION_TIMEOUT)
+    turns: ClassVar[str] = ""
+
+    def __init__(self, means: Means) -> None:
+        super().__init__({key: text for key, text in means.options.items() if key == "length"})
+        self._means = means
+        self._member = means.options.get("member")
+        self._url = means.options.get("url")
+        self._admin: str | None = None
+        self.users: Sequence[str] = means.options.get(self.turns, ())
+        if self.users:
+            if isinstance(self.users, str) or len(set(self.users)) != 2 or "admin" not in means.options:
+                raise ArgumentValueError(
+                    f"alternating requires exactly two {self.turns} and an admin account that can change both "
+                    f"passwords",
+                    hint=f"specify each of the two (options={self.turns}=NAME) and the secret with the admin "
+                    f"credentials (options=admin=NAME)",
+                )
+            self.facts = self.facts._replace(overlap=True)
+
+    @classmethod
+    def create(cls, means: Means) -> Flow[Self]:
+        """The driver, ready for use.
+
+        Raises:
+            ArgumentValueError: the options contradict each other.
+            NotFoundError: there is no such entry as ``admin`` names.
+        """
+        driver = cls(means)
+        yield from driver.prepare()
+        return driver
+
+    def prepare(self) -> Flow[None]:
+        """Read the login that may change the password.
+
+        Raises:
+            NotFoundError: there is no such entry.
+        """
+        admin = self._means.options.get("admin")
+        if admin is not None:
+            ref = Ref.of(self._means.ref.service, admin)
+            self._admin = (yield from self._means.operations.require(ref)).reveal()
+            self.server_urls(self._admin)
+
+    def mint(self, old: Secret, identity: str) -> Flow[Secret]:
+        yield from ()
+        before = old.reveal()
+        user, access = self._next_user(before), self.access(before)
+        password = self.draw(old)
+        if access is None:
+            return Secret(password.reveal() + before[len(before.rstrip(_LINE_ENDS)) :])
+        return Secret(replace_login(before, access.login, Login(user or access.login.user, password.reveal())))
+
+    def verify(self, value: Secret) -> Flow[bool]:
+        text = value.reveal()
+        return (yield from self.run_blocking(lambda: self.accepts(text)))
+
+    def install(self, new: Secret, old: Secret | None) -> Flow[None]:
+        return self._run_rejectable(partial(self.put, new.reveal(), None if old is None else old.reveal()))
+
+    def _run_rejectable(self, function: Callable[[], None]) -> Flow[None]:
+        """Run a function that blocks, and that the server may refuse.
+
+        Raises:
+            ConflictError: the server refused, and nothing was changed.
+        """
+        try:
+            yield from self.run_blocking(function)
+        except PlatformError as error:
+            if error.native is None:
+                raise
+            raise ConflictError(f"the server rejected the request, and nothing was changed: {error.message}") from None
+
+    def check(self, old: Secret) -> Flow[None]:
+        """Refuse what the server would refuse or forget, before anything is written down.
+
+        Raises:
+            ArgumentValueError: the entry may hold more than a password, and no option tells.
+            ConflictError: see `examine`.
+        """
+        text = old.reveal()
+        yield from self._run_rejectable(partial(self.examine, text))
+        unsure = find_logins(text) if self.access(text) is None else ()
+        if unsure and not (yield from self.verify(old)):
+            raise ArgumentValueError(
+                f"the server rejects the stored value as a password; it may be USER:PASSWORD for the user "
+                f"{unsure[0].login.user}",
+                hint=f"if so, specify the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
+                f"password, replace it first with `fw set NAME --generate`",
+            )
+
+    def _next_user(self, before: str) -> str | None:
+        """The user of the next value; ``None`` if it stays."""
+        if not self.users:
+            return None
+        access = self.access(before)
+        if access is None or access.login.user not in self.users:
+            raise ArgumentValueError(f"the secret must contain a URL for {' or '.join(self.users)}")
+        return next(other for other in self.users if other != access.login.user)
+
+    # --- for the drivers --------------------------------------------------------------------------
+
+    def put(self, new: str, old: str | None) -> None:
+        """Have the server accept ``new``; blocks.  See `Driver.install`.
+
+        Raises:
+            PlatformError: with ``native``, the server refused, and nothing was changed.
+        """
+        raise NotImplementedError
+
+    def examine(self, old: str) -> None:
+        """Check that a new password would change nothing else, and that the server would remember it; blocks.
+
+        Args:
+            old: the entry's value; the server may refuse it.
+
+        Raises:
+            ConflictError: it would change more, or be forgotten.
+        """
+
+    def open_session(self, value: str, *, leads: bool = False) -> Any:
+        """A session of this value's login, for a ``with`` block, with the first of its hosts that serves; blocks.
+
+        Args:
+            leads: whether to pass over the hosts that follow another one, if there are more.
+
+        Raises:
+            AuthenticationError: the server refuses the login.
+        """
+        *others, last = self.server_urls(value)
+        for url in others:
+            try:
+                session = self.connect(url, self.login(value))
+            except UnavailableError:
+                continue
+            except AuthenticationError:
+                if leads:  # one that follows may not have heard of the password yet
+                    continue
+                raise
+            if not leads or not self.is_replica(session):
+                return session
+            session.close()
+        return self.connect(last, self.login(value))
+
+    def is_replica(self, session: Any) -> bool:
+        """Whether a session's server copies all changes from another one, and takes none itself."""
+        return False
+
+    def connect(self, url: SplitResult, login: Login) -> Any:
+        """A session with one host; blocks.
+
+        Raises:
+            AuthenticationError: the server refuses the login.
+        """
+        raise NotImplementedError
+
+    def tls_policy(self, url: SplitResult) -> TlsPolicy:
+        """
+        Raises:
+            ArgumentValueError: a TLS option is unknown, or cannot be enforced.
+        """
+        return read_tls_policy(self.protocol, url, self._means.environment)
+
+    def accepts(self, value: str) -> bool:
+        """Whether the server accepts a value's login; blocks."""
+        try:
+            with self.open_session(value):
+                return True
+        except AuthenticationError:
+            return False
+
+    def open_admin_session(self, *values: str | None) -> Any:
+        """A session that may change the password: the named login's, else the user's own, by a value that works.
+
+        Raises:
+            ConflictError: none works.
+        """
+        for value in [self._admin] if self._admin is not None else values:
+            if value is not None:
+                try:
+                    return self.open_session(value, leads=True)
+                except AuthenticationError:
+                    continue
+        raise ConflictError(
+            "cannot log in to change the password: the server rejects all known credentials",
+            hint="specify a secret with admin credentials (options=admin=NAME)",
+        )
+
+    def run_blocking(self, function: Callable[[], T]) -> Flow[T]:
+        """Run a function that blocks."""
+        result: T = yield Work(function, self.deadline)
+        return result
+
+    @property
+    def deadline(self) -> Deadline:
+        """The deadline of one verb."""
+        return Deadline(self._means.operations.timeout)
+
+    def login(self, value: str) -> Login:
+        """The user and the password of a value."""
+        access = self.access(value)
+        password = value.rstrip(_LINE_ENDS) if access is None else access.login.password
+        user = None if access is None else access.login.user
+        return Login(user or unquote(self.server_urls(value)[0].username or "") or None, password)
+
+    def access(self, value: str) -> FoundLogin | None:
+        """The login within a value; ``None`` if all of it is a password.
+
+        Raises:
+            ArgumentValueError: there is none, or several have different passwords.
+        """
+        said = next((url.username for url in _split_host_urls(self._url or "")), None)
+        found = [
+            access
+            for access in find_logins(value)
+            if access.is_certain or (said is not None and access.login.user == unquote(said))
+        ]
+        if not found and not find_secret_parts(value).is_certain:
+            return None
+        own = [access for access in found if re.search(self.engines, access.engine)]
+        wanted = own or [access for access in found if not access.engine]
+        if self._member is not None and value != self._admin:
+            wanted = [access for access in found if access.name == self._member]
+        if not wanted:
+            others = [name for name, engines in ENGINES.items() for each in found if re.search(engines, each.engine)]
+            raise ArgumentValueError(
+                f"the secret does not contain a {self.schemes[0]} password",
+                hint=f"try `--driver {others[0]}`, which matches the stored value"
+                if others
+                else "run `fw edit NAME` to view or change the value",
+            )
+        if len({access.login for access in wanted}) > 1:
+            raise ambiguous_secret_error(access.name for access in wanted)
+        return next((access for access in wanted if access.hosts), wanted[0])
+
+    def server_urls(self, value: str) -> list[SplitResult]:
+        """The URL of the server, or of each of its hosts.
+
+        Raises:
+            ArgumentValueError: neither the value nor ``url`` has one.
+        """
+        access, given = self.access(value), list(_split_host_urls(self._url or ""))
+        found = [url for url in given if url.scheme.partition("+")[0] in self.schemes and url.hostname]
+        if access is not None and access.hosts:
+            scheme = access.engine.partition("+")[0]
+            user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
+            own = _split_host_urls(
+                f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}"
+            )
+            named = {url.hostname: url for url in found}
+            found = [_merge_tls(url._replace(path=access.path), named.get(url.hostname)) for url in own]
+        if access is not None:
+            options = urlencode(access.tls_options, quote_via=quote)
+            syntax = detect_syntax(value, access.engine) if options else "url"
+            found = [mark_syntax(url, syntax)._replace(query=f"{options}&{url.query}".strip("&")) for url in found]
+        is_named = not self.names_user or (access is not None and access.login.user)
+        if not found or not (is_named or found[0].username):
+            raise ArgumentValueError(
+                f"the secret does not contain a server address and user name ({self.schemes[0]}://USER:…@HOST)",
+                hint=f"specify the user and server (options=url={self.schemes[0]}://USER@HOST/…)",
+            )
+        return found
+
+
+@contextmanager
+def mark_outcome_unknown() -> Iterator[None]:
+    """For what follows a change: a refusal then does not mean that nothing was changed; see `ServerDriver.put`."""
+    try:
+        yield
+    except PlatformError as error:
+        error.native = None
+        raise
+
+
+def _merge_tls(url: SplitResult, given: SplitResult | None) -> SplitResult:
+    """The entry's URL with the TLS requirements of the option ``url`` for the same host."""
+    if given is None:
+        return url
+    query = f"{given.query}&ssl=true" if given.scheme in TLS_SCHEMES else given.query
+    return url._replace(query=query, fragment=given.fragment)
+
+
+def _split_host_urls(text: str) -> Iterator[SplitResult]:
+    """The URL for each of the hosts that a URL names; none for another text."""
+    found = _URL.fullmatch(text)
+    for host in () if found is None else found["hosts"].split(","):
+        try:
+            url = urlsplit(f"{found['scheme']}://{found['user'] or ''}@{host}{found['rest']}")  # type: ignore[index]
+            _ = url.port
+        except ValueError:
+            return
+        yield url

@@ -1,0 +1,154 @@
+"""Rotate an SSH private key, and its public key's line in the server's ``authorized_keys``.
+
+The new line is a copy of the old one with the new key, so it keeps the same options, and each change to the file is
+atomic. The user's ssh configuration is not read: another key in it would make every login check succeed.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from ....errors import ArgumentValueError, ConflictError, PlatformError
+from ....flow import Deadline, Flow, Work
+from ....model import Secret
+from ....model.shell import redirect_input
+from ..driver import Facts, Means
+from ..key_pairs import new_ssh_key, public_ssh_key
+
+OPTIONS: Final = {
+    "host": "user and server: USER@HOST",
+    "port": "SSH port (default: 22)",
+    "file": "authorized keys file on the server (default: .ssh/authorized_keys)",
+    "option": "ssh_config(5) option, for example UserKnownHostsFile=… (repeatable)",
+}
+
+# ssh's own status: it did not get as far as the command
+_FAILED: Final = 255
+_DENIED: Final = "Permission denied"
+_DONE_MARKER: Final = "factorywager-has-run"  # what a script prints at its end
+
+# The new file has the rights of the old one, and a link stays one.
+_SCRIPT_PRELUDE: Final = (
+    'set -e; umask 077; f=$1; if [ -L "$f" ]; then f=$(readlink -f "$f"); fi; t="$f.$$"; trap \'rm -f "$t"\' EXIT; '
+    'cp -p "$f" "$t"; '
+)
+# A key that is there stays, because the other one's line, of which it would be a copy, may have gone.
+_ADD: Final = (
+    _SCRIPT_PRELUDE
+    + 'grep -qF "$2" "$f" || { { grep "" "$f"; grep -F "$3" "$f" | sed "s#$3#$2#"; } > "$t"; mv "$t" "$f"; }'
+)
+# 1 means that no line is left; any other status, that the new file is not whole, as on a full disk.
+_REMOVE: Final = _SCRIPT_PRELUDE + '{ grep -vF "$2" "$f" || [ $? = 1 ]; } > "$t"; mv "$t" "$f"'
+
+# Ends every session of the user but this one: a process of sshd that serves one is called "sshd: USER@pts/0", from
+# OpenSSH 9.8 on "sshd-session: …".  Ancestors are this one's.  The second form of ps is busybox's.
+_END_SESSIONS: Final = """
+{ ps -A -o pid= -o ppid= -o args= 2>/dev/null || ps -o pid,ppid,args; } | awk -v own=$$ -v user="$(id -un)@" '
+    { above[$1] = $2 }
+    ($3 == "sshd:" || $3 == "sshd-session:") && index($4, user) == 1 { serving[$1] = 1 }
+    END { for (; own > 1; own = above[own]) delete serving[own]; for (each in serving) print each }
+' | while read -r each; do kill "$each" 2>/dev/null || :; done
+"""
+
+
+def make(means: Means) -> Flow[SshKeyDriver]:
+    """The driver.
+
+    Raises:
+        ArgumentValueError: the option `host` does not tell where the key logs in.
+    """
+    yield from ()
+    if "@" not in means.options.get("host", "") or means.options["host"].startswith("-"):
+        raise ArgumentValueError(
+            "the `ssh` driver needs the user and server that the key logs in to",
+            hint="specify the user and server (options=host=USER@HOST)",
+        )
+    return SshKeyDriver(means)
+
+
+class SshKeyDriver:
+    """Rotates an SSH key by editing ``authorized_keys`` over ssh."""
+
+    facts = Facts(overlap=True)
+
+    def __init__(self, means: Means) -> None:
+        options = means.options
+        given = options.get("option", ())
+        words = [given] if isinstance(given, str) else given
+        own = ("BatchMode=yes", "IdentitiesOnly=yes", "IdentityAgent=none", "LogLevel=ERROR", "ControlPath=none")
+        self._ssh_args = [word for each in (*own, *words) for word in ("-o", each)]
+        self._ssh_args += ["-F", "none", "-p", str(options.get("port", 22)), options["host"]]
+        self._file = options.get("file", ".ssh/authorized_keys")
+        self._means = means
+
+    def mint(self, old: Secret, identity: str) -> Flow[Secret]:
+        value = _bytes(old)
+        new: Secret = yield Work(lambda: Secret(new_ssh_key(value)), self._deadline)
+        return new
+
+    def install(self, new: Secret, old: Secret | None) -> Flow[None]:
+        if old is None:
+            raise ConflictError("the server rejects the stored key, so a new key cannot be added")
+        ours, theirs = _bytes(new), _bytes(old)
+        for value in (theirs, ours):  # after an interruption either may be the one that logs in
+            if (yield from self._run(value, _ADD, public_ssh_key(ours), public_ssh_key(theirs))):
+                return
+        raise ConflictError("the server accepts neither the old key nor the new one")
+
+    def verify(self, value: Secret) -> Flow[bool]:
+        return self._run(_bytes(value), "true")
+
+    def drain(self, old: Secret) -> Flow[bool]:
+        yield from ()
+        return True
+
+    def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
+        yield from self._run(_bytes(valid), _REMOVE, public_ssh_key(_bytes(value)))
+        if sessions:  # of every key, since the server does not tell with which one a session began
+            yield from self._run(_bytes(valid), _END_SESSIONS)
+
+    # --- within -------------------------------------------------------------------------------------
+
+    @property
+    def _deadline(self) -> Deadline:
+        return Deadline(self._means.operations.timeout)
+
+    def _run(self, key: bytes, script: str, *words: str) -> Flow[bool]:
+        """Run a script there; returns whether the key logs in."""
+        logs_in: bool = yield Work(partial(self._run_blocking, key, script, words), self._deadline)
+        return logs_in
+
+    def _run_blocking(self, key: bytes, script: str, words: tuple[str, ...]) -> bool:
+        from shlex import join
+
+        from ....system.processes import Command, RunProcess, find_program
+        from ....system.supervision.private_folder import open_private_folder
+
+        environment = self._means.environment
+        files = open_private_folder(environment)
+        try:
+            path = files.put("key", key, 0o600)
+            there = join(["sh", "-c", f"{script}\necho {_DONE_MARKER}", "sh", self._file, *words])
+            argv = [find_program("ssh", environment), "-i", path, *self._ssh_args, there]
+            finished = RunProcess(Command(argv, environment, self._means.directory), self._deadline).perform()
+        finally:
+            files.close()
+        if finished.status == _FAILED and _DENIED in finished.complaint:
+            return False
+        if finished.status:
+            raise PlatformError(
+                f"{self._ssh_args[-1]}: {finished.complaint or 'unknown error'}", native=finished.status
+            )
+        if _DONE_MARKER.encode() not in finished.output:
+            raise ConflictError(
+                f"{self._ssh_args[-1]} restricts this key to a forced command, so it cannot be rotated automatically",
+                hint=f"replace the key in authorized_keys yourself, then store the new private key with "
+                f"`{redirect_input('fw set NAME')}`",
+            )
+        return True
+
+
+def _bytes(value: Secret) -> bytes:
+    with value.bytes as view:
+        return bytes(view)

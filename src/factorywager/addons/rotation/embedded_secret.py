@@ -1,0 +1,159 @@
+"""Find and replace the one secret inside an entry that holds more, such as a document or a URL.
+
+Everything else in the entry is kept. An entry with several secrets is rejected until the user specifies one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from ...detection.login import Login
+from ...errors import ArgumentValueError, CorruptError
+from ...flow import Flow
+from ...matching.logins import find_logins, replace_login
+from ...matching.parts import SecretPart, find_secret_parts
+from ...model import Secret
+from .driver import Driver
+
+MEMBER_OPTION: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}
+
+
+def extract_secret(value: Secret, member: str | None = None) -> Secret:
+    """The secret in an entry: one within it, or all of it.
+
+    Args:
+        member: its name; see `SecretPart.name`.
+
+    Raises:
+        ArgumentValueError: there is none, or there are several.
+    """
+    found = _find_secret_parts(_text(value), member)
+    return value if found is None else Secret(found[0].text)
+
+
+def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> Secret:
+    """The entry with a new secret in that place; a new document replaces all of it.
+
+    Raises:
+        ArgumentValueError: as `extract_secret`; or the place cannot hold it.
+    """
+    text, new = _text(value), _text(secret)
+    found = _find_secret_parts(text, member)
+    if found is None or find_secret_parts(new).is_certain:
+        return secret
+    names = {part.name for part in found}
+    is_public = member is not None
+    while part := next(
+        (each for each in find_secret_parts(text, public=is_public) if each.name in names and each.text != new), None
+    ):
+        text = part.put(new)
+    return Secret(text)
+
+
+def replace_credentials(text: str, login: Login, member: str | None = None) -> str:
+    """An entry's text with this login in the place of the one that it has; a password alone is replaced.
+
+    Raises:
+        ArgumentValueError: as `replace_secret`.
+    """
+    found = [access for access in find_logins(text) if access.is_certain and member in (None, access.name)]
+    own = [access for access in found if access.login.user in (None, login.user)] or found
+    if not own:
+        return replace_secret(Secret(text), Secret(login.password), member).reveal()
+    if len({access.login for access in own}) > 1:
+        raise ambiguous_secret_error([access.name for access in own])
+    return replace_login(text, own[0].login, login)
+
+
+def _text(value: Secret) -> str:
+    """An entry's text; empty if it is not text, so that all of it is one secret."""
+    try:
+        return Secret(value.bytes).reveal()
+    except CorruptError:
+        return ""
+
+
+def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None:
+    """The places that have the secret; ``None`` if all of the text is one.
+
+    Raises:
+        ArgumentValueError: see `extract_secret`.
+    """
+    every = find_secret_parts(text, public=member is not None)
+    if not every.is_certain or text.startswith("-----BEGIN "):
+        return None
+    # what holds another one in the same place, such as the login that docker has in base64, follows it
+    names = [part.name for part in every]
+    inner = [part for part in every if not any(name.startswith(f"{part.name}.") for name in names)]
+    found = [part for part in inner if member in (None, part.name)]
+    if not found:
+        raise ArgumentValueError(
+            "the secret is a document or URL that contains no password or token"
+            if member is None
+            else f"the secret has no credential field named {member}",
+            hint=f"choose one of: {_join_names(part.name for part in inner)}"
+            if inner
+            else "run `fw edit NAME` to view or change the whole value",
+        )
+    if len({part.text for part in found}) > 1:
+        raise ambiguous_secret_error([part.name for part in found])
+    return found
+
+
+def ambiguous_secret_error(names: Iterable[str]) -> ArgumentValueError:
+    """The error for an entry with several secrets."""
+    return ArgumentValueError(
+        f"the secret contains several credentials: {_join_names(names)}",
+        hint="specify which one to rotate (options=member=NAME)",
+    )
+
+
+def _join_names(names: Iterable[str]) -> str:
+    return ", ".join(dict.fromkeys(names))
+
+
+class EmbeddedSecretDriver:
+    """Wraps a driver that handles a bare secret, so that it works on an entry with the secret embedded in it.
+
+    Args:
+        member: see `extract_secret`.
+    """
+
+    def __init__(self, driver: Driver, member: str | None) -> None:
+        self.facts = driver.facts
+        self._driver = driver
+        self._member = member
+
+    def check(self, old: Secret) -> Flow[None]:
+        yield from ()
+        self._secret(old)
+
+    def mint(self, old: Secret, identity: str) -> Flow[Secret]:
+        secret = self._secret(old)
+        new = yield from self._driver.mint(secret, identity)
+        return (
+            new
+            if secret is old and find_secret_parts(_text(new)).is_certain
+            else replace_secret(old, new, self._member)
+        )
+
+    def install(self, new: Secret, old: Secret | None) -> Flow[None]:
+        return self._driver.install(self._secret(new), None if old is None else self._secret(old))
+
+    def verify(self, value: Secret) -> Flow[bool]:
+        return self._driver.verify(self._secret(value))
+
+    def drain(self, old: Secret) -> Flow[bool]:
+        return self._driver.drain(self._secret(old))
+
+    def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
+        return self._driver.revoke(self._secret(value), self._secret(valid), sessions=sessions)
+
+    def _secret(self, value: Secret) -> Secret:
+        try:
+            return extract_secret(value, self._member)
+        except ArgumentValueError:
+            if self.facts.by_hand:  # a person who types a whole document has chosen
+                return value
+            raise

@@ -1,0 +1,296 @@
+"""Revoke an old value at its issuer, by sending it there, without any other login.
+
+Nothing is sent unless a person, or a script on purpose, has asked for exactly that.  Each `RevocationApi` is as its
+issuer documents it:
+
+- GitHub: "Revoke a list of credentials" (docs.github.com/rest/credentials/revoke), and "Get the authenticated user"
+- GitLab: "Self-revoke" (docs.gitlab.com/api/personal_access_tokens)
+- Slack: ``auth.revoke`` (docs.slack.dev/reference/methods/auth.revoke)
+- npm: the request of ``npm logout`` (github.com/npm/cli, lib/commands/logout.js)
+- crates.io: ``DELETE /tokens/current`` (github.com/rust-lang/crates.io, src/controllers/token.rs)
+- Google: "Revoking a token" (developers.google.com/identity/protocols/oauth2/web-server), which follows RFC 7009
+
+.. versionadded:: 1.4
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, NamedTuple
+from urllib.parse import quote
+
+from ...detection.heuristics import Appearance, classify_value
+from ...detection.login import Login
+from ...detection.tokens import find_all
+from ...errors import CorruptError, PlatformError
+from ...flow import Deadline, Flow, Pause
+from ...matching.logins import contains_secret
+from ...matching.parts import SecretParts, find_secret_parts
+from ...model import Ref, Secret
+from ...stores.provider import is_user_store
+from .rotations import read_text_values
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...system.http import HttpResponse
+
+
+class RevocationRequest(NamedTuple):
+    """One HTTP request.
+
+    Attributes:
+        target: path and query; may hold the credential.
+    """
+
+    method: str
+    target: str
+    headers: Mapping[str, str] = {}
+    body: bytes | None = None
+
+
+class RevocationApi(NamedTuple):
+    """An issuer's API for revoking a token.
+
+    Attributes:
+        issuer: its name.
+        at: the address of its own server.
+        revoke: makes the request that revokes a credential.
+        check: makes a request that the issuer refuses with 401 once the credential is revoked, where the answer to the
+            first one does not tell that; ``None`` where it does.
+        forbidden: if the issuer answers 403 for a credential that it does not know or will not revoke, the reasons.
+        side_effect: what else ends with the credential, as a sentence.
+    """
+
+    issuer: str
+    at: str
+    revoke: Callable[[str], RevocationRequest]
+    check: Callable[[str], RevocationRequest] | None = None
+    forbidden: str = ""
+    side_effect: str = ""
+
+
+def _bearer(token: str) -> dict[str, str]:
+    return {"Authorization": f"Bearer {token}"}
+
+
+_JSON: Final = {"Content-Type": "application/json", "Accept": "application/vnd.github+json"}
+_FORM: Final = {"Content-Type": "application/x-www-form-urlencoded"}
+
+_GITHUB: Final = RevocationApi(
+    "GitHub",
+    "https://api.github.com",
+    lambda token: RevocationRequest(
+        "POST", "/credentials/revoke", _JSON, json.dumps({"credentials": [token]}).encode()
+    ),
+    lambda token: RevocationRequest("GET", "/user", _bearer(token)),
+)
+_GITLAB: Final = RevocationApi(
+    "GitLab",
+    "https://gitlab.com",
+    lambda token: RevocationRequest("DELETE", "/api/v4/personal_access_tokens/self", {"PRIVATE-TOKEN": token}),
+)
+_SLACK: Final = RevocationApi(
+    "Slack",
+    "https://slack.com",
+    lambda token: RevocationRequest("POST", "/api/auth.revoke", _bearer(token) | _FORM, b""),
+)
+_NPM: Final = RevocationApi(
+    "npm",
+    "https://registry.npmjs.org",
+    lambda token: RevocationRequest("DELETE", f"/-/user/token/{quote(token, safe='')}", _bearer(token)),
+)
+_CRATES: Final = RevocationApi(
+    "crates.io",
+    "https://crates.io",
+    lambda token: RevocationRequest("DELETE", "/api/v1/tokens/current", {"Authorization": token}),
+    forbidden="the token has scopes (so it cannot revoke itself), or is already revoked",
+)
+_GOOGLE: Final = RevocationApi(
+    "Google",
+    "https://oauth2.googleapis.com",
+    lambda token: RevocationRequest("POST", "/revoke", _FORM, f"token={quote(token, safe='')}".encode()),
+    side_effect="Google also revokes every other token of the same grant, including refresh tokens and possibly the "
+    "secret's new value.",
+)
+
+_BY_PREFIX: Final = {
+    "ghp_": _GITHUB,
+    "github_pat_": _GITHUB,
+    "gho_": _GITHUB,
+    "ghu_": _GITHUB,
+    "glpat-": _GITLAB,
+    "xoxp-": _SLACK,  # with a bot's token, Slack would take the bot out of its channels
+    "npm_": _NPM,
+    "cio": _CRATES,
+    "ya29.": _GOOGLE,
+}
+
+
+def is_revoked(status: int, body: bytes) -> bool | None:
+    """Whether an answer to `RevocationApi.revoke` means revoked, or not known to the issuer; ``None`` if it
+    is unclear.
+    """
+    try:
+        said = json.loads(body or b"{}")
+    except ValueError:
+        said = {}
+    said = said if isinstance(said, dict) else {}
+    if "ok" in said:  # Slack answers 200 to everything
+        if said["ok"] is True:
+            return True if said.get("revoked") is True else None
+        return False if said.get("error") in _UNKNOWN_TO_SLACK else None
+    if 200 <= status < 300:
+        return True
+    return False if status == 401 or (status == 400 and said.get("error") == "invalid_token") else None
+
+
+_UNKNOWN_TO_SLACK: Final = ("invalid_auth", "token_revoked", "token_expired", "account_inactive")
+
+
+_POLL_INTERVAL: Final = 0.5  # seconds until an issuer that revokes later is asked again
+_TIMEOUT: Final = 20.0  # seconds for that
+
+
+class RevocableToken(NamedTuple):
+    """A token, and the API that can revoke it.
+
+    Attributes:
+        at: the address of the server that it would be sent to.
+    """
+
+    interface: RevocationApi
+    credential: str
+    at: str
+
+
+class SecretsInValue(NamedTuple):
+    """The secrets in a value.
+
+    Attributes:
+        issued: the credentials that their issuers revoke when they are sent, each once.
+        others: for every other secret, a sentence on how to revoke it.
+    """
+
+    issued: list[RevocableToken]
+    others: list[str]
+
+
+def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
+    """All secrets in a value, which counts as revoked only when each of them is.
+
+    Args:
+        value: ``None`` if the store does not keep it.
+        at: the address of the server, in place of the issuer's own.
+
+    .. versionadded:: 1.4
+    """
+    text = ""
+    with suppress(CorruptError):  # it is no text
+        text = "" if value is None else value.reveal()
+    within = find_secret_parts(text)
+    tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_all(each)}
+    # a URL with a login is a kind of token too, and its secret is the token within it
+    tokens = {
+        found: token for found, token in tokens.items() if not any(each in found for each in tokens.keys() - {found})
+    }
+    contents = SecretsInValue([], [])
+    for credential, token in tokens.items():
+        interface = next((each for mark, each in _BY_PREFIX.items() if credential.startswith(mark)), None)
+        if interface is None:
+            contents.others.append(token.revoke)
+        else:
+            contents.issued.append(RevocableToken(interface, credential, at or interface.at))
+    if not tokens or _has_other_secret(text, within, tokens):
+        contents.others.append(
+            f"Revoke {'the other secrets in it with their issuers' if tokens else 'it with its issuer'}."
+        )
+    return contents
+
+
+def _has_other_secret(text: str, within: SecretParts, tokens: Collection[str]) -> bool:
+    """Whether a text may hold a secret besides these tokens."""
+    if not within.is_complete:
+        return True
+    # a part that holds another one, such as docker's login in base64, is no secret of its own
+    inner = [part.text for part in within if not any(each.name.startswith(f"{part.name}.") for each in within)]
+    if any(not any(token in each for token in tokens) for each in inner):
+        return True
+    rest = " ".join(inner) if within.is_certain and inner else text
+    for token in tokens:
+        rest = rest.replace(token, " ")
+    return any(classify_value(word) >= Appearance.PASSWORD for word in re.split(r"[\s,;:|]+", rest) if word)
+
+
+def revoke(operations: Operations, issued: RevocableToken) -> Flow[bool]:
+    """Have the issuer revoke a credential.
+
+    Returns:
+        ``False`` if the server does not accept it: it is revoked already, or another server has made it.  See
+        also `RevocationApi.forbidden`.
+
+    Raises:
+        PlatformError: the server's answer does not tell whether it is revoked.
+        UnavailableError, DeadlineError: there was no answer.
+
+    .. versionadded:: 1.4
+    """
+    interface, credential, at = issued
+    check = None if interface.check is None else interface.check(credential)
+    if check is not None and not (yield from _accepts(operations, at, check)):
+        return False
+    reply = yield from _send(operations, at, interface.revoke(credential))
+    if reply.status == 403 and interface.forbidden:
+        return False
+    revoked = is_revoked(reply.status, bytes(reply.body))
+    if revoked is None:
+        raise _unknown_outcome_error(at, reply.status)
+    patience = Deadline(_TIMEOUT)
+    while revoked and check is not None and (yield from _accepts(operations, at, check)):
+        if patience.passed:
+            raise PlatformError(
+                f"{at} accepted the revocation request, but the old value is still valid", hint="try again later"
+            )
+        yield Pause(_POLL_INTERVAL)
+    return revoked
+
+
+def find_holders(operations: Operations, ref: Ref, credential: str) -> Flow[list[Ref]]:
+    """The entries whose value now is a credential, or contains it: their users could no longer log in.
+
+    Args:
+        ref: the entry that had it; of a server, only its service is read.
+
+    .. versionadded:: 1.4
+    """
+    operations = operations.internally(f"searched for earlier values of {ref.name}")
+    texts = yield from read_text_values(operations, ref.service, everywhere=is_user_store(operations.name))
+    return [
+        each for each, text in texts.items() if credential in text or contains_secret(text, [Login(None, credential)])
+    ]
+
+
+def _accepts(operations: Operations, at: str, check: RevocationRequest) -> Flow[bool]:
+    status = (yield from _send(operations, at, check)).status
+    if not 200 <= status < 300 and status != 401:
+        raise _unknown_outcome_error(at, status)
+    return status != 401
+
+
+def _send(operations: Operations, at: str, call: RevocationRequest) -> Flow[HttpResponse]:
+    from ...system.http import HttpClient, HttpRequest
+
+    client, deadline = HttpClient(), Deadline(operations.timeout)
+    try:
+        reply: HttpResponse = yield HttpRequest(
+            client, call.method, f"{at}{call.target}", deadline, headers=call.headers, body=call.body
+        )
+        return reply
+    finally:
+        client.close()
+
+
+def _unknown_outcome_error(at: str, status: int) -> PlatformError:
+    return PlatformError(f"{at} returned HTTP {status}; the old value may or may not be revoked")

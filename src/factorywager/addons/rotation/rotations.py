@@ -1,0 +1,374 @@
+"""`Rotations`: start, resume, undo and dry-run the rotations of one store, one process at a time."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+from urllib.parse import urlsplit
+
+from ...errors import ArgumentValueError, ConflictError, CorruptError, HistoryWarning, NotFoundError, StoreError, warn
+from ...flow import Flow
+from ...matching.logins import contains_secret, find_logins, list_contained_secrets
+from ...model import Ref, Secret
+from ...operations import Operations
+from ...records import leaks
+from ...records.journal import Journal, Stage
+from ...records.reader import JournalReader, open_persistent_journals
+from ...records.writer import JournalWriter
+from .driver import Checking, Driver, Means
+from .record import JOURNAL_KIND, RotationRecord, RotationState
+from .state_machine import RotationMachine
+
+
+class RotationTask(NamedTuple):
+    """A credential to rotate.
+
+    Attributes:
+        directory: where relative paths among these begin, and programs run.
+        also: names of further entries of the same service that hold the value, or a URL with it.
+        driver: the target's kind; see ``drivers/``.
+        options: what that driver needs to know of the target.
+        overlap: seconds for which the old value stays valid, where the target accepts both; ``None`` for its default.
+        leaked: others may have the old value, so it ends at once, together with its open sessions.
+    """
+
+    ref: Ref
+    driver: str
+    options: Mapping[str, Any]
+    directory: str = "."
+    also: Sequence[str] = ()
+    overlap: int | None = None
+    leaked: bool = False
+
+
+class EntryCopy(NamedTuple):
+    """Another entry with the value that is rotated.
+
+    Attributes:
+        host: the server for which the entry has it, if that seems to be a different one.
+    """
+
+    ref: Ref
+    host: str | None
+
+
+class Rotations:
+    """Manages the rotations of the selected store's secrets.
+
+    The first verb that changes anything takes the lock, and `close` releases it: until then no other process rotates.
+
+    Args:
+        operations: the store.
+        make: makes the driver of that name; see `drivers.make`.
+        environment: for programs that drivers start.
+        now: seconds since 1970.
+        ask: see `Means.ask`.
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        make: Callable[[str, Means], Flow[Driver]],
+        environment: Mapping[str, str],
+        now: int,
+        *,
+        ask: Callable[[str], Secret] | None = None,
+    ) -> None:
+        self._operations = operations
+        self._make = make
+        self._environment = environment
+        self._now = now
+        self._ask = ask
+        self._records: JournalReader[RotationRecord] | None = None
+        self._ledger: JournalWriter[RotationRecord] | None = None
+
+    # --- looking: nothing is written --------------------------------------------------------------
+
+    def journals(self) -> Flow[list[Journal[RotationRecord]]]:
+        """The rotations that are under way, and those that can be undone, the earliest first."""
+        return (yield from (yield from self._open_reader()).journals())
+
+    def check_writable(self, task: RotationTask) -> Flow[bool]:
+        """Refuse what `rotate` would refuse, as far as that can be known; returns whether the target accepts the old
+        value."""
+        _check_no_open_rotation((yield from self.journals()), task)
+        yield from (yield from self._open_reader()).check_writable()
+        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        held = yield from self._read_values(task)
+        accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
+        yield from _check_target(driver, held[0])
+        return accepted
+
+    def find_copies(self, task: RotationTask) -> Flow[list[EntryCopy]]:
+        """Further entries that hold the value, or a URL or a document with it, and would keep it.
+
+        This reads every entry of the service, and of a vault, which is open by then, all others.  The user has not
+        asked for these values, and the audit log shows that.
+        """
+        operations = self._operations.internally(f"searched for copies of {task.ref.name}")
+        texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
+        if task.ref not in texts and (yield from operations.find_protected(task.ref.service, [task.ref.name])):
+            for value in (yield from self._read_values(task)):  # unlocks the key
+                value.wipe()
+            texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
+        old = texts.pop(task.ref, "")
+        secrets, hosts = list_contained_secrets(old), _find_hosts(old) | _find_hosts(str(task.options.get("url", "")))
+        found = []
+        for ref, text in texts.items():
+            if not (ref.service == task.ref.service and ref.name in task.also) and contains_secret(text, secrets):
+                others = _find_hosts(text)
+                found.append(EntryCopy(ref, min(others) if hosts and others and hosts.isdisjoint(others) else None))
+        return found
+
+    def check_undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[None]:
+        """Refuse what `undo` would refuse, as far as that can be known."""
+        machine = yield from self._machine(journal, waits=True, force=force)
+        if machine.journal.stage is not Stage.UNDOING:
+            yield from self._run_machine(machine, machine.check_rollback())
+
+    # --- changing -----------------------------------------------------------------------------------
+
+    def rotate(self, task: RotationTask) -> Flow[Journal[RotationRecord]]:
+        """Put a new value in the place of the old one, at the target and in the store.
+
+        Returns:
+            The rotation as far as it went: it may have to wait until the old value may end.
+
+        Raises:
+            NotFoundError: there is no such entry.
+            ConflictError: the entry's last rotation is not finished; or the target refused the new value, and all is
+                as it was.
+            StoreError: it was interrupted, and has to be resumed or undone.
+        """
+        ledger = yield from self._open_writer()
+        _check_no_open_rotation((yield from ledger.drop_expired(self._now)), task)
+        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        held = yield from self._read_values(task)
+        accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
+        yield from _check_target(driver, held[0])
+        rotated = RotationRecord(
+            service=task.ref.service,
+            names=(task.ref.name, *task.also),
+            driver=task.driver,
+            options=task.options,
+            directory=task.directory,
+            settling=0 if task.leaked else driver.facts.settling,
+            overlap=0 if task.leaked or not driver.facts.overlap else _or_default(task.overlap, driver.facts.lasts),
+            leaked=task.leaked,
+            refused=not accepted,
+            state=RotationState.PLANNED,
+            since=self._now,
+        )
+        if task.leaked:
+            yield from leaks.record_leaks(self._operations, {task.ref: "reported by hand"}, self._now)
+        kept = {f"old/{number}": value for number, value in enumerate(held)}
+        journal = yield from ledger.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
+        machine = RotationMachine(self._operations, ledger, journal, driver, self._now)
+        return (yield from self._run_machine(machine, machine.run_forward()))
+
+    def resume(
+        self, journal: Journal[RotationRecord], *, waits: bool = True, force: bool = False
+    ) -> Flow[Journal[RotationRecord]]:
+        """Go on with a rotation, or with undoing it, from wherever it is.
+
+        Args:
+            waits: whether the old value stays valid for as long as the rotation requires.
+            force: overwrite an entry that was changed in the meantime.
+
+        Raises:
+            ConflictError, StoreError: as `rotate`.
+        """
+        machine = yield from self._machine(journal, waits=waits, force=force)
+        back = machine.journal.stage is Stage.UNDOING
+        return (yield from self._run_machine(machine, machine.roll_back() if back else machine.run_forward()))
+
+    def undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[bool]:
+        """Undo a rotation, even one that is done: the target accepts the old value again, and the entries have it.
+
+        Returns:
+            Whether they have it: an unfinished rotation ends without a change if a later value is in use.
+
+        Raises:
+            ConflictError: that is no longer possible, or an entry was changed.
+            StoreError: it was interrupted, and has to be resumed.
+        """
+        machine = yield from self._machine(journal, waits=True, force=force)
+        yield from self._run_machine(machine, machine.roll_back())
+        return not machine.is_overtaken
+
+    def close(self) -> None:
+        """Let other processes rotate."""
+        if self._records is not None:
+            self._records.close()
+        if self._ledger is not None:
+            self._ledger.close()
+            self._ledger = None
+
+    # --- within -------------------------------------------------------------------------------------
+
+    def _choose_owners(self, rotated: RotationRecord) -> Flow[dict[str, Ref]]:
+        """Return the ``protected`` argument of `JournalWriter.begin`: all values or none, as they contain
+        the same secret.
+        """
+        if not self._operations.unlocker.keys:  # reading a protected value would have unlocked it
+            return {}
+        protected = yield from self._operations.find_protected(rotated.service, rotated.names)
+        names = [name if name in protected else protected[0] for name in rotated.names] if protected else []
+        return {f"old/{number}": Ref(rotated.service, name) for number, name in enumerate(names)}
+
+    def _open_reader(self) -> Flow[JournalReader[RotationRecord]]:
+        if self._records is None:
+            self._records = yield from open_persistent_journals(self._operations, JOURNAL_KIND)
+        return self._records
+
+    def _open_writer(self) -> Flow[JournalWriter[RotationRecord]]:
+        records = yield from self._open_reader()
+        if self._ledger is None:
+            self._ledger = yield from records.open_writer()
+        return self._ledger
+
+    def _driver(self, ref: Ref, name: str, options: Mapping[str, Any], directory: str) -> Flow[Driver]:
+        return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
+
+    def _machine(self, journal: Journal[RotationRecord], *, waits: bool, force: bool) -> Flow[RotationMachine]:
+        ledger = yield from self._open_writer()
+        now = {each.identity: each for each in (yield from ledger.journals())}  # another process may have gone on
+        if journal.identity not in now:
+            raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
+        journal = now[journal.identity]
+        (rotated,) = journal.items
+        yield from ledger.records.unlock(journal)
+        driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
+        return RotationMachine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
+
+    def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
+        """Run a machine; an error names its entry, and the commands that help."""
+        try:
+            yield from flow
+        except StoreError as error:
+            error.service, error.name = machine.rotated.ref
+            if error.hint is None and machine.is_open:
+                error.hint = _resume_or_undo_hint(machine.rotated)
+            raise
+        if self._ledger is not None and not machine.is_open:
+            yield from record_revoked_values(self._operations, self._ledger, machine, self._now)
+        return machine.journal
+
+    def _read_values(self, task: RotationTask) -> Flow[list[Secret]]:
+        """The values of the task's entries, the named one's first.
+
+        Raises:
+            NotFoundError: one is missing.
+            ArgumentValueError: a further entry does not hold the value.
+        """
+        held = yield from self._operations.get_many(task.ref.service, [task.ref.name, *task.also])
+        for name in (task.ref.name, *task.also):
+            if name not in held:
+                raise self._operations.missing(Ref(task.ref.service, name))
+        first = held[task.ref.name]
+        for name in task.also:
+            text = self._operations.text((task.ref.service, name), Secret(held[name].bytes))
+            if not contains_secret(text, list_contained_secrets(first.reveal())):
+                raise self._operations.error(
+                    ArgumentValueError,
+                    f"this secret does not contain the value of {task.ref.name}",
+                    Ref(task.ref.service, name),
+                )
+        return [held[name] for name in (task.ref.name, *task.also)]
+
+
+def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
+    """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
+    services = {service}
+    if everywhere:
+        services |= {info.service for info in (yield from operations.list(None))}
+    texts = {}
+    for each in sorted(services):
+        held = yield from operations.unprompted().get_readable(each)
+        for name, value in held.items():
+            with suppress(CorruptError):
+                texts[Ref(each, name)] = value.reveal()
+            value.wipe()
+    return texts
+
+
+def _check_target(driver: Driver, old: Secret) -> Flow[None]:
+    """Have a driver look at its target, if it can; see `Checking`."""
+    if isinstance(driver, Checking):
+        yield from driver.check(old)
+
+
+def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: RotationTask) -> None:
+    """
+    Raises:
+        ConflictError: an earlier rotation of one of the task's entries is not finished.
+    """
+    names = {task.ref.name, *task.also}
+    for journal in journals:
+        (rotated,) = journal.items
+        if journal.unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
+            raise ConflictError(
+                "the previous rotation of this secret is not finished; nothing was changed",
+                hint=_resume_or_undo_hint(rotated),
+                **_error_context(rotated),
+            )
+
+
+def _resume_or_undo_hint(rotated: RotationRecord) -> str:
+    return f"run `{rotated.command('--resume')}` to finish it, or `{rotated.command('--undo')}` to undo it"
+
+
+def _or_default(given: int | None, usual: int) -> int:
+    return usual if given is None else given
+
+
+def _error_context(rotated: RotationRecord) -> dict[str, str]:
+    return {"service": rotated.service, "name": rotated.names[0]}
+
+
+def _find_hosts(text: str) -> set[str]:
+    """The servers that a text names with its logins, without their ports."""
+    hosts = {host.rpartition("@")[2] for access in find_logins(text) for host in access.hosts}
+    if not hosts and "://" in text:
+        hosts = {urlsplit(text).netloc.rpartition("@")[2]}
+    names = {re.sub(r":[0-9]+\Z", "", host).lower() for host in hosts}
+    return {"localhost" if name in ("127.0.0.1", "[::1]") else name for name in names}
+
+
+def record_revoked_values(
+    operations: Operations, ledger: JournalWriter[RotationRecord], machine: RotationMachine, now: int
+) -> Flow[None]:
+    """Write down the values that a finished rotation has ended, for which `scan` then no longer searches.
+
+    A rotation that was undone makes them valid again.
+
+    Args:
+        now: seconds since 1970.
+
+    .. versionadded:: 1.4
+    """
+    rotated, stage = machine.rotated, machine.journal.stage
+    try:
+        for number, name in enumerate(rotated.names):
+            ref = Ref(rotated.service, name)
+            if stage is Stage.UNDOING:
+                yield from leaks.clear_revocation(operations, ref)
+            elif _is_old_value_revoked(machine):
+                old = yield from ledger.read_saved(machine.journal, f"old/{number}")
+                yield from leaks.record_revocation(operations, ref, [] if old is None else [old], now)
+    except StoreError as error:  # the rotation itself is done
+        warn(
+            f"could not mark the old value of {rotated.ref} as revoked, so `fw scan` will keep searching for it: "
+            f"{error.message}",
+            HistoryWarning,
+        )
+
+
+def _is_old_value_revoked(machine: RotationMachine) -> bool:
+    """Whether the target has refused the old value, or knows only one."""
+    facts, rotated = machine.facts, machine.rotated
+    if rotated.driver == "aws" and "secret" in rotated.options:
+        return False  # a function that uses two users in turn leaves the last one's password valid
+    return facts.answers or not (facts.by_hand or facts.overlap)

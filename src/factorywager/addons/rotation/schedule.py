@@ -1,0 +1,170 @@
+"""The rotations that a manifest requires: how each secret is rotated, when it is due, and which need attention."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...errors import AccessDeniedError, NotFoundError
+from ...flow import Flow
+from ...formats.document import join_key_path
+from ...model import Ref
+from ...model.reference import format_reference
+from ...project.manifest.policy import DueDate, has_policy, is_within_window, parse_seconds
+from ...project.outcome import ValueStatus, wipe_outcomes
+from .drivers import DRIVERS
+from .rotations import RotationTask
+
+if TYPE_CHECKING:
+    from ...project.manifest.compiled import Declaration
+    from ...project.resolver import Resolver
+    from ...records.leaks import Leak
+
+_LOCAL_DRIVERS: Final = frozenset({"generated"})  # the value goes nowhere but into the store
+
+_WHOLE_ENTRY_DRIVERS: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
+
+_NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run `fw allow`"
+_INHERITED: Final = "the value is inherited from another profile"
+
+
+class ScheduledRotation(NamedTuple):
+    """The rotation policy and due date of one of a project's secrets.
+
+    Attributes:
+        variable: its declaration.
+        ref: the entry that has it.
+        task: how it is rotated; ``None`` if the file names no driver.
+        due: the first date at which it is due; ``None`` without a policy, or without a date to count from.
+        person: why it needs a person, as a clause; ``None`` if it does not.
+        window: when it may be rotated, if that is limited.
+    """
+
+    variable: str
+    ref: Ref
+    task: RotationTask | None
+    due: DueDate | None
+    person: str | None
+    window: str | None
+
+    def require_task(self) -> RotationTask | None:
+        """The task, for a person who asks for it now.
+
+        Raises:
+            AccessDeniedError: the project has to be allowed first.
+            NotFoundError: the selected profile has no value of its own.
+        """
+        if self.person == _INHERITED:
+            raise NotFoundError(
+                f"{self.variable} was not rotated: {_INHERITED}",
+                hint=f"select the profile that owns {format_reference(self.ref, None)}, or run `fw set "
+                f"{self.variable}` to "
+                "give this profile its own value",
+            )
+        if self.person == _NOT_ALLOWED:
+            raise AccessDeniedError(
+                "this project is not trusted yet, and its manifest decides which server receives the new value",
+                hint="review factorywager.toml, then run `fw allow`",
+            )
+        return self.task
+
+    def is_due(self, now: datetime) -> bool:
+        """Whether it should be rotated now.
+
+        Args:
+            now: aware, in the time zone of the window.
+        """
+        return (
+            self.due is not None and self.due.at <= now and (self.window is None or is_within_window(self.window, now))
+        )
+
+
+def plan_rotations(
+    resolver: Resolver,
+    allowed: Callable[[], bool],
+    names: Sequence[str] | None = None,
+    leaks: Iterable[Leak] = (),
+) -> Flow[list[ScheduledRotation]]:
+    """The values that are in the store in use, and have a policy or a driver.
+
+    Args:
+        allowed: whether the user has allowed the project: its files would decide which server gets a new password.
+        names: the variables; ``None`` for all.
+        leaks: values that others may have seen: due at once if the project requires that, whatever the time of day.
+
+    Raises:
+        ArgumentValueError: a name is not declared.
+    """
+    outcomes = yield from resolver.resolve_all(names)
+    # one that breaks a rule can be replaced, too, such as a token that has expired
+    there = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
+    wipe_outcomes(outcomes)
+    dates = yield from resolver.find_due_dates(there)
+    leaked = {leak.ref: leak for leak in leaks if leak.is_open}
+    found = []
+    for name, outcome in there.items():
+        declaration = outcome.declaration
+        says = declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
+        ref = (yield from _find_entry(resolver, declaration)) if says or names is not None else None
+        if ref is None:
+            continue
+        task = _build_task(resolver, declaration, ref)
+        is_inherited = resolver.manifest.select_service(ref.service) != ref.service
+        person = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
+        planned = ScheduledRotation(name, ref, task, dates.get(name), person, declaration.window)
+        if declaration.on_leak == "due" and ref in leaked:
+            due = DueDate("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
+            planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
+        found.append(planned)
+    return found
+
+
+def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:
+    keeper = resolver.destination(declaration)
+    if keeper is None or keeper.operations.store is not resolver.operations.store:
+        return None
+    for ref in keeper.list_refs(declaration):
+        if (yield from keeper.operations.exists(ref)):
+            return ref
+    return None
+
+
+def _build_task(resolver: Resolver, declaration: Declaration, ref: Ref) -> RotationTask | None:
+    said = dict(declaration.rotate or {})
+    driver, also = said.pop("driver", None), said.pop("also", ())
+    if driver is None:
+        return None
+    if declaration.field is not None and driver in DRIVERS and driver not in _WHOLE_ENTRY_DRIVERS:
+        said.setdefault("member", _pointer_to_member(declaration.field))
+    overlap = None if declaration.overlap is None else parse_seconds(declaration.overlap)
+    directory = resolver.manifest.directory("secrets", declaration.variable) or resolver.project.root
+    return RotationTask(ref, driver, said, directory, also, overlap)
+
+
+def _pointer_to_member(pointer: str) -> str:
+    """The name that a part of a document has for drivers (`Part.name`), by its JSON pointer (RFC 6901)."""
+    words = [word.replace("~1", "/").replace("~0", "~") for word in pointer.split("/")[1:]]
+    return join_key_path(int(word) if word.isdecimal() else word for word in words)
+
+
+def _explain_needs_attention(
+    declaration: Declaration, task: RotationTask | None, allowed: Callable[[], bool]
+) -> str | None:
+    if task is None:
+        return "no `rotate.driver` is set in factorywager.toml"
+    if task.driver == "by-hand":
+        return "the new value must be created manually"
+    if task.driver not in _LOCAL_DRIVERS and not allowed():
+        return _NOT_ALLOWED
+    return "the rotation requires approval (approve = true)" if declaration.approve else None
+
+
+def find_due_on_leak(resolver: Resolver) -> set[Ref]:
+    """The entries that a project's file wants replaced as soon as they leak (``on_leak = "due"``)."""
+    found: set[Ref] = set()
+    for declaration in resolver.manifest.declarations.values():
+        keeper = resolver.destination(declaration) if declaration.on_leak == "due" else None
+        if keeper is not None and keeper.operations.store is resolver.operations.store:
+            found.update(keeper.list_refs(declaration))
+    return found

@@ -1,0 +1,417 @@
+"""The state machine of one rotation: run it to the end from any state, or roll it back."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError, TooLongError
+from ...flow import Flow
+from ...matching.logins import apply_secret_change
+from ...model import Secret
+from ...operations import Operations
+from ...records.journal import Journal, Stage
+from .acceptance import check_new_values, wait_for_answer
+from .claims import RotationClaims
+from .driver import Driver, Facts
+from .record import RotationRecord, RotationState
+
+if TYPE_CHECKING:
+    from ...records.writer import JournalWriter
+
+
+class RotationMachine:
+    """Runs or rolls back one rotation, while the journal's lock is held.
+
+    Args:
+        now: seconds since 1970.
+        waits: whether to keep the old value valid for as long as the rotation requires; otherwise it is revoked at
+            once.
+        force: overwrite changes that others have made to an entry, or at the target, in the meantime.
+
+    Attributes:
+        journal: as it was last written.
+        is_open: whether there is still something to resume or undo.
+        is_overtaken: whether the rollback kept a newer value instead of restoring the old one; see `_find_newer_value`.
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        ledger: JournalWriter[RotationRecord],
+        journal: Journal[RotationRecord],
+        driver: Driver,
+        now: int,
+        *,
+        waits: bool = True,
+        force: bool = False,
+    ) -> None:
+        self.journal = journal
+        self.is_open = True
+        self.is_overtaken = False
+        self._operations = operations.declared()
+        self._ledger = ledger
+        self._driver = driver
+        self._now = now
+        self._waits = waits
+        self._force = force
+        self._claims = RotationClaims(operations, ledger, journal, force=force)
+
+    @property
+    def rotated(self) -> RotationRecord:
+        return self.journal.items[0]
+
+    @property
+    def facts(self) -> Facts:
+        return self._driver.facts
+
+    # --- the two ways ---------------------------------------------------------------------------
+
+    def run_forward(self) -> Flow[None]:
+        """Go on to the end, or until there is something to wait for.
+
+        Raises:
+            ConflictError: the target refused the new value, and all is as it was; or an entry holds a third value; or
+                the target still accepts the old value.
+            StoreError: it is not known what the target did, or the store failed: the rotation stays where it is.
+        """
+        yield from self._claim()
+        old = yield from self._read_old_value(0)
+        new = yield from self._get_or_mint(old)
+        if self.rotated.state is RotationState.PLANNED:
+            yield from self._advance_to(RotationState.MINTED)
+        if self.rotated.published:
+            yield from self._reinstall_if_forgotten(new, old)
+        again = self.rotated.state is RotationState.INSTALLING
+        steps = {  # by state: the step to take, a flow that only runs when its turn comes, and the state after it
+            RotationState.MINTED: (self._check_unchanged(new), RotationState.INSTALLING),
+            RotationState.INSTALLING: (self._install(new, old, again=again), RotationState.INSTALLED),
+            RotationState.INSTALLED: (self._check_accepted(new), RotationState.PUBLISHING),
+            RotationState.PUBLISHING: (self._publish(new, back=False), RotationState.DRAINING),
+            RotationState.DRAINING: (self._check_unused(), RotationState.REVOKING),
+        }
+        while self.rotated.state in steps:
+            if (yield from self._has_to_wait(old)):
+                return
+            step, following = steps[self.rotated.state]
+            yield from step
+            yield from self._advance_to(following)
+        yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
+        if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
+            raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
+        self.journal = yield from self._ledger.reach(self.journal, Stage.DONE)
+        self.is_open = False
+        yield from self._claims.release()
+
+    def roll_back(self) -> Flow[None]:
+        """Take everything back: the target accepts the old value again, and the entries have it.
+
+        If a later value has taken the place of both, that one stays, and the rotation ends.
+
+        Raises:
+            ConflictError: that is not possible any more, and nothing was changed; or an entry holds a third value.
+            StoreError: it is not known what the target did, or the store failed: undoing it can be resumed.
+        """
+        yield from self._claim()
+        rotated, facts = self.rotated, self._driver.facts
+        old = yield from self._read_old_value(0)
+        new = yield from self._ledger.read_saved(self.journal, "new")
+        if self.journal.stage is not Stage.UNDOING:
+            later = yield from self._find_newer_value(new)
+            if new is not None and later is not None:
+                yield from self._driver.revoke(new, later, sessions=False)
+                yield from self._drop()
+                self.is_overtaken = True
+                return
+            yield from self.check_rollback()
+            self.journal = yield from self._ledger.reach(self.journal, Stage.UNDOING)
+        is_asked = facts.mints and not facts.by_hand and not facts.at_once
+        if new is None and is_asked:  # the target may have made it, and its answer was lost
+            with suppress(ConflictError, AccessDeniedError):
+                new = yield from self._driver.mint(old, self.journal.identity)
+        if rotated.touched and new is not None and not rotated.refused:
+            # also if it is accepted: an installation of the new value may still be under way
+            ended = rotated.state is RotationState.REVOKING or not facts.overlap
+            if ended or (facts.answers and not (yield from self._driver.verify(old))):
+                yield from self._restore_old(old, new)
+            if not (yield from self._accepts(old, wanted=True)):
+                raise self._error(ConflictError, "the target no longer accepts the old value")
+            yield from self._publish(new, back=True)
+        if new is not None and (rotated.touched or facts.mints):
+            yield from self._driver.revoke(new, old, sessions=False)
+        yield from self._drop()
+
+    def check_rollback(self) -> Flow[None]:
+        """Refuse what `roll_back` would refuse; nothing is changed.
+
+        Raises:
+            ConflictError: the old value cannot or must not become valid again; or an entry holds a third value.
+        """
+        rotated, facts = self.rotated, self._driver.facts
+        ended = facts.mints and rotated.state is RotationState.REVOKING
+        # a person ends the old value, and may not have done it; or the target has, whenever it was asked for a new one
+        if facts.at_once or (ended and facts.by_hand and not rotated.lost):
+            ended = not (yield from self._accepts((yield from self._read_old_value(0)), wanted=True))
+        if ended or (rotated.published and rotated.lost) or (self._is_only_valid_value and not self._force):
+            hint = (
+                "rotate the secret again instead"
+                if self.journal.stage is Stage.DONE
+                else f"run {self._resume_command} to finish the rotation instead"
+            )
+            raise self._error(
+                ConflictError, "cannot undo the rotation: the old value has leaked or can no longer be restored", hint
+            )
+        new = yield from self._ledger.read_saved(self.journal, "new")
+        if rotated.touched and new is not None and (yield from self._find_newer_value(new)) is None:
+            yield from self._plan_writes(new, back=True)
+
+    # --- the steps --------------------------------------------------------------------------------
+
+    def _claim(self) -> Flow[None]:
+        """
+        Raises:
+            ConflictError: another machine rotates the entry.
+        """
+        is_new = self.rotated.state is RotationState.PLANNED and self.journal.stage is Stage.ACTING
+        if not is_new and self.journal.stage is not Stage.DONE:
+            yield from self._claims.check()
+            return
+        try:
+            yield from self._claims.take()
+        except ConflictError:
+            if is_new:
+                yield from self._drop()
+            raise
+
+    def _get_or_mint(self, old: Secret) -> Flow[Secret]:
+        new = yield from self._ledger.read_saved(self.journal, "new")
+        # a target that keeps the value may have replaced it once more
+        if new is None or (self._driver.facts.at_once and not self.rotated.published):
+            try:
+                new = yield from self._driver.mint(old, self.journal.identity)
+            except (Exception, KeyboardInterrupt) as error:
+                # nothing was made if the target refused, if the entry has no place, and if no person has given a value
+                refusals = (ConflictError, AccessDeniedError, ArgumentValueError)
+                refused = self._driver.facts.by_hand or isinstance(error, refusals)
+                if refused and new is None:
+                    yield from self._drop()
+                raise
+            yield from self._ledger.save_value(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
+        return new
+
+    def _install(self, new: Secret, old: Secret, *, again: bool) -> Flow[None]:
+        """Have the target accept the new value, perhaps ``again`` after an earlier process has begun that."""
+        if again:
+            yield from self._check_unchanged(new)
+        try:
+            yield from self._put(new, old)
+        except ConflictError:
+            if not again:  # it refused, and nothing was under way before
+                yield from self._drop()
+            raise
+
+    def _put(self, value: Secret, other: Secret) -> Flow[None]:
+        """Have the target accept a value in the place of the other one.
+
+        Raises:
+            ConflictError: it refuses, or others have changed the value that it accepts.
+        """
+        try:
+            yield from self._driver.install(value, None if self.rotated.refused else other)
+        except ConflictError:
+            if not self._force:
+                raise
+            yield from self._driver.install(value, None)
+
+    def _restore_old(self, old: Secret, new: Secret) -> Flow[None]:
+        """Have the target accept the old value again.
+
+        Raises:
+            ConflictError: it refuses to, and goes on with the new one: so does the rotation, when it is resumed.
+        """
+        try:
+            yield from self._put(old, new)
+        except ConflictError as error:
+            if self._driver.facts.answers:
+                if (yield from self._driver.verify(old)):
+                    return
+                if not (yield from self._driver.verify(new)):
+                    raise
+            self.journal = yield from self._ledger.reach(self.journal, Stage.ACTING)
+            what = f"cannot restore the old value on the target: {error.message}"
+            raise self._error(
+                ConflictError, what, f"run {self._resume_command} to finish the rotation with the new value"
+            ) from None
+
+    def _reinstall_if_forgotten(self, new: Secret, old: Secret) -> Flow[None]:
+        """Have a target that has forgotten the new value accept it again: it was restored, or a late replica leads.
+
+        Raises:
+            ConflictError: it cannot accept it again, and all is as it was; or an entry holds a third value.
+        """
+        if self._driver.facts.at_once or (yield from self._accepts(new, wanted=True)):
+            return
+        yield from self._check_unchanged(new)
+        yield from self._put(new, old)
+        yield from self._check_accepted(new)
+
+    def _check_accepted(self, new: Secret) -> Flow[None]:
+        """
+        Raises:
+            ConflictError: the target does not accept the new value, and everything was taken back; or that is not
+                possible, and the entries have it.
+        """
+        if (yield from self._accepts(new, wanted=True)):
+            return
+        if not self._is_only_valid_value:
+            yield from self.roll_back()
+            raise self._error(ConflictError, "the target does not accept the new value; nothing was changed")
+        yield from self._advance_to(RotationState.PUBLISHING)
+        yield from self._publish(new, back=False)
+        what = "the new value was set on the target and stored, but the target rejects it, as it did the old value"
+        raise self._error(
+            ConflictError,
+            what,
+            f"find out why authentication fails, then run {self._resume_command} to finish the rotation",
+        )
+
+    def _publish(self, new: Secret, *, back: bool) -> Flow[None]:
+        """Write the new value into each entry that has the old one, or the other way round; and read them back.
+
+        Raises:
+            ConflictError: see `_plan_writes`.
+            PlatformError: the store did not return what was written.
+        """
+        service, names = self.rotated.service, self.rotated.names
+        changes = yield from self._plan_writes(new, back=back)
+        if changes:
+            copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
+            for ref in set((yield from self._ledger.records.read_protected(self.journal)).values()):
+                if ref.name in copies and not (yield from self._operations.exists(ref)):  # deleted since
+                    yield from self._operations.protecting().set(ref, copies.pop(ref.name))
+            if copies:
+                yield from self._operations.set_many(service, copies)
+        if (yield from self._plan_writes(new, back=back)):
+            raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
+
+    def _check_unchanged(self, new: Secret) -> Flow[None]:
+        """Check the entries before the target is changed: it may accept a value that only an entry has by now.
+
+        So it is when a backup has brought an unfinished rotation back.
+
+        Raises:
+            ConflictError: an entry holds a third value.
+            TooLongError: the store cannot hold a new value, and the rotation was undone.
+        """
+        try:
+            changes = yield from self._plan_writes(new, back=False)
+            if self.rotated.state is RotationState.MINTED and not self.facts.at_once:  # the old value is still valid
+                yield from check_new_values(self._operations, self.rotated.service, changes)
+        except TooLongError:
+            yield from self.roll_back()
+            raise
+        except ConflictError as error:
+            if (yield from self._find_newer_value(new)) is not None:
+                error.hint = f"run `{self.rotated.command('--undo')}` to keep that value and cancel this rotation"
+            raise
+
+    def _find_newer_value(self, new: Secret | None) -> Flow[Secret | None]:
+        """The value that has replaced both since, in the entry and at the target, if there is one."""
+        rotated = self.rotated
+        is_known = self._driver.facts.answers or rotated.driver == "generated"  # which has no target
+        is_begun = rotated.touched and self.journal.stage is Stage.ACTING and not rotated.leaked
+        if new is None or self._force or not (is_known and is_begun):
+            return None
+        held = yield from self._operations.get(rotated.ref)
+        if held is None or held == new or held == (yield from self._read_old_value(0)):
+            return None
+        return held if (yield from self._driver.verify(held)) else None
+
+    def _check_unused(self) -> Flow[None]:
+        """Check the entries before the old value ends: while both were valid, it may have been restored.
+
+        Raises:
+            ConflictError: an entry holds it again.
+        """
+        if not self._driver.facts.overlap:
+            return
+        rotated = self.rotated
+        held = yield from self._operations.get_many(rotated.service, rotated.names)
+        for number, name in enumerate(rotated.names):
+            if held.get(name) == (yield from self._read_old_value(number)):
+                hint = (
+                    f"run `{rotated.command('--undo')}` to keep the old value, or restore the new value and resume "
+                    f"the rotation"
+                )
+                what = f"{name} was set back to the old value, so the old value was not revoked"
+                raise self._error(ConflictError, what, hint)
+
+    def _plan_writes(self, new: Secret, *, back: bool) -> Flow[dict[str, Secret]]:
+        """The values that have to be written, by name.
+
+        Raises:
+            ConflictError: an entry holds neither value; nothing was written.
+        """
+        rotated, changes = self.rotated, {}
+        held = yield from self._operations.get_many(rotated.service, rotated.names)
+        for number, name in enumerate(rotated.names):
+            old = yield from self._read_old_value(number)
+            pair = [old, new if number == 0 else (yield from self._apply_to_copy(old, new))]
+            before, after = reversed(pair) if back else pair
+            now = held.get(name)
+            if now == after:
+                continue
+            if now != before and not self._force:
+                what = f"{name} was changed after the rotation started, so it was not overwritten"
+                raise self._error(ConflictError, what, "check its current value, or overwrite it (force=True)")
+            changes[name] = after
+        return changes
+
+    def _apply_to_copy(self, text: Secret, new: Secret) -> Flow[Secret]:
+        first = yield from self._read_old_value(0)
+        after = apply_secret_change(text.reveal(), first.reveal(), new.reveal())
+        assert after is not None  # `Rotations.rotate` looked at it
+        return Secret(after)
+
+    # --- within -----------------------------------------------------------------------------------
+
+    @property
+    def _resume_command(self) -> str:
+        return f"`{self.rotated.command('--resume')}`"
+
+    @property
+    def _is_only_valid_value(self) -> bool:
+        """Whether the new value has replaced one that is not known here, so that it must not be lost."""
+        facts, rotated = self._driver.facts, self.rotated
+        return rotated.refused and rotated.touched and not (facts.overlap or facts.at_once)
+
+    def _accepts(self, value: Secret, *, wanted: bool) -> Flow[bool]:
+        return wait_for_answer(self._driver, value, wanted=wanted)
+
+    def _has_to_wait(self, old: Secret) -> Flow[bool]:
+        """Whether the time of this state is not over, or the old value is in use and would end."""
+        is_early = self._waits and self._now < (self.rotated.waits_until or 0)
+        if self.rotated.state is not RotationState.DRAINING:
+            return is_early
+        keeps_old = self._driver.facts.overlap and self._waits and not self.rotated.leaked
+        return keeps_old and (is_early or not (yield from self._driver.drain(old)))
+
+    def _read_old_value(self, number: int) -> Flow[Secret]:
+        """The value that one of the entries had."""
+        value = yield from self._ledger.read_saved(self.journal, f"old/{number}")
+        assert value is not None  # written with the journal
+        return value
+
+    def _drop(self) -> Flow[None]:
+        yield from self._ledger.drop(self.journal)
+        self.is_open = False
+        yield from self._claims.release()
+
+    def _advance_to(self, state: RotationState) -> Flow[None]:
+        if state in (RotationState.INSTALLING, RotationState.PUBLISHING, RotationState.REVOKING):
+            yield from self._claims.check()
+        rotated = self.rotated._replace(state=state, since=self._now)
+        self.journal = yield from self._ledger.update_item(self.journal, 0, rotated)
+
+    def _error(self, kind: type[StoreError], message: str, hint: str | None = None) -> StoreError:
+        return self._operations.error(kind, message, self.rotated.ref, hint=hint)

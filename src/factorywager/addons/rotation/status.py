@@ -1,0 +1,84 @@
+"""The state and due date of each secret's rotation, found without reading any value."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...flow import Flow
+from ...model import Info, Ref
+from ...project.manifest.policy import DueDate, compute_due_date
+from ...records.reader import JournalReader
+from .record import JOURNAL_KIND, describe_state
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...project.manifest.compiled import Declaration
+    from ...project.resolver import Resolver
+
+
+class RotationStatus(NamedTuple):
+    """
+    Attributes:
+        state: of a rotation that is under way; ``None`` if there is none.
+        due: when the project's file requires a new value; aware, UTC.
+    """
+
+    state: str | None
+    due: datetime | None
+
+
+def read_rotation_statuses(
+    operations: Operations, infos: Sequence[Info], resolver: Resolver | None
+) -> Flow[dict[Ref, RotationStatus]]:
+    """The entries whose rotation is under way, or which have a date for it.
+
+    Args:
+        infos: the entries.
+        resolver: of the project whose file has dates; ``None`` without one.
+
+    .. versionadded:: 1.4
+    """
+    states = yield from _find_in_progress(operations)
+    dates = {} if resolver is None else due_dates(infos, resolver)
+    return {
+        ref: RotationStatus(states.get(ref), dates[ref].at if ref in dates else None)
+        for ref in states.keys() | dates.keys()
+    }
+
+
+def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
+    records = JournalReader.of(operations, JOURNAL_KIND)
+    try:
+        journals = yield from records.journals()
+    finally:
+        records.close()
+    unfinished = [(each.items[0], describe_state(each)) for each in journals if each.unfinished]
+    return {Ref(rotated.service, name): state for rotated, state in unfinished for name in rotated.names}
+
+
+def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
+    """The date that the project's file sets for each of these entries.
+
+    .. versionadded:: 1.4
+    """
+    found = {}
+    for declaration, info in match_stored_declarations(infos, resolver):
+        if info is not None:
+            date = compute_due_date(declaration, info.modified or info.created, info.expires)
+            if date is not None:
+                found[Ref(info.service, info.name)] = date
+    return found
+
+
+def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
+    """The declarations whose values the project's own store keeps, each with that one of the entries, if it is there.
+
+    .. versionadded:: 1.4
+    """
+    entries = {Ref(info.service, info.name): info for info in infos}
+    for declaration in resolver.manifest.declarations.values():
+        keeper = resolver.destination(declaration)
+        if keeper is not None and keeper.operations.store is resolver.operations.store:
+            yield declaration, next((entries[each] for each in keeper.list_refs(declaration) if each in entries), None)

@@ -1,0 +1,153 @@
+"""The sandbox: runs a command that sees only its project and reaches the network only through the broker.
+
+bubblewrap gives it a private file system with the system's programs, the project, the files of known agents, and the
+files listed in the manifest. `PrivateNetwork` blocks all other servers and sockets.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import ArgumentValueError, PlatformError
+from ...model.home import user_home
+from ...project.location import get_current_directory
+from ...system.launch import Program
+from ...system.processes import find_program
+from ..broker.environment import LOOPBACK_NO_PROXY
+from ..broker.hosts import list_allowed_hosts, list_loopback_ports
+from .agent_files import hide_agent_servers, share_agent_files
+from .mounts import Mounts, contains_path
+from .network import mount_network_files, summarize_network
+from .private_network import PrivateNetwork
+from .system import list_system_mounts
+from .view import ToolView
+
+if TYPE_CHECKING:
+    from ...project.project import Project
+    from .project import Workspace
+
+# Not the caller's PATH: an earlier contained command may have left a program of this name there.
+_SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/local/bin"
+# See bwrap(1).
+_ISOLATION_OPTIONS: Final = (
+    "--unshare-user",
+    "--unshare-pid",
+    "--unshare-ipc",
+    "--unshare-uts",
+    "--unshare-cgroup-try",
+    "--die-with-parent",
+    "--cap-drop",
+    "ALL",
+)
+# They lead to what the command does not have.
+_REMOVED_VARIABLES: Final = frozenset(
+    b"ALL_PROXY DBUS_SESSION_BUS_ADDRESS DISPLAY GPG_AGENT_INFO HTTP_PROXY SSH_AUTH_SOCK TEMP TMP TMPDIR "
+    b"GIT_CONFIG_GLOBAL WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
+)
+
+
+class Sandbox:
+    """A bubblewrap sandbox for one command. Create it before any secret is read into this process.
+
+    Args:
+        option: the option of `fw run` that asks for it, for error messages.
+
+    Attributes:
+        network: the command's.  The caller must call its `wait_for_trial`.
+
+    Raises:
+        PlatformError: this system has no bubblewrap, or does not let it work.
+    """
+
+    network: PrivateNetwork
+    _bubblewrap: str
+    _mounts: Mounts
+    _suggests_rules = True  # see `HostPolicy`
+
+    def __init__(self, option: str = "--contain") -> None:
+        if sys.platform != "linux":
+            raise PlatformError(
+                "--contain is only available on Linux",
+                hint="use --broker without --contain: the command gets placeholders, but is not sandboxed; "
+                f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
+            )
+        try:
+            self._bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
+        except PlatformError:
+            raise PlatformError(
+                f"{option} requires bubblewrap, which is not installed",
+                hint=f"install it (for example, `apt install bubblewrap`), or run without {option}",
+            ) from None
+        self.network = PrivateNetwork(
+            [self._bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"], option
+        )
+        self._workspaces: list[Workspace] = []  # one for each start, with --watch
+        self._mounts = Mounts()
+
+    def plan_mounts(self, project: Project, command: Sequence[str]) -> list[str]:
+        """Find what the command will see, and return warnings for the user.
+
+        Raises:
+            ArgumentValueError: it would see too much, or could replace what it must not change.
+        """
+        from .git.config import format_paths
+        from .project import Workspace  # a run without a sandbox imports this package for `manifests`
+
+        home = os.path.realpath(user_home() or "/")
+        if contains_path(project.root, home):
+            raise ArgumentValueError(
+                f"cannot sandbox the project in {project.root}: it contains your whole home directory",
+                hint="move the project to its own directory, or run without --contain",
+            )
+        self._mounts = Mounts()
+        self._workspaces.append(Workspace(self._mounts, project.root, project.present))
+        shared = project.manifest.agents.get("files", ())
+        self._mounts.share(shared, home)
+        share_agent_files(self._mounts, command, home)
+        hide_agent_servers(self._mounts)
+        self._tools = ToolView(self._mounts, project.root, command, shared)
+        self._mounts.hide_private_directories()
+        self._workspaces[-1].protect()
+        if hidden := self._workspaces[-1].hidden:
+            return [*self._tools.warnings, f"other projects' files are hidden in the sandbox: {format_paths(hidden)}"]
+        return self._tools.warnings
+
+    def open_ports(self, project: Project, handed: Mapping[str, Any]) -> None:
+        """Listen for the servers on this machine that ``hosts`` names.  The broker may start later than the command."""
+        self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handed)))
+
+    def wrap_program(self, program: Program, files: Sequence[str]) -> Program:
+        """What starts a command in its view and network.
+
+        Args:
+            files: the paths of its other files, each in a folder that has no others.  The first is the
+                broker's CA bundle, in a temporary folder.
+
+        Raises:
+            NotStartedError: there is no such command, or it would not see itself.
+        """
+        self._tools.check_program(program)
+        environment = {name: value for name, value in program.environment.items() if name not in _REMOVED_VARIABLES}
+        environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), LOOPBACK_NO_PROXY.encode())
+        environment[b"PWD"] = os.fsencode(
+            get_current_directory()
+        )  # the caller's may lead through a link that is not shared
+        mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
+        mounts += self._tools.write_settings(os.path.dirname(files[0]))
+        if self.network.sockets.is_redirected:
+            mounts += mount_network_files(files[0], environment, self._mounts)
+        for folder in dict.fromkeys(map(os.path.dirname, files)):
+            mounts += ["--ro-bind", folder, folder]
+        words = [self._bubblewrap, *_ISOLATION_OPTIONS, *self._workspaces[-1].attach(mounts)]
+        return self.network.inside(words, Program(program.argv, environment), self._mounts.pinned_links)
+
+    def finish(self) -> list[str]:
+        """Clean up after the command has ended, and return warnings for the user."""
+        workspaces, self._workspaces = self._workspaces, []
+        warnings = [text for workspace in workspaces for text in workspace.finish()]
+        if workspaces:
+            warnings += summarize_network(self.network.sockets, suggests_rules=self._suggests_rules)
+        return warnings

@@ -1,0 +1,1 @@
+"""The part of `fw run` that starts a command in the sandbox."""

@@ -1,0 +1,91 @@
+"""Finds a project's repository (gitrepository-layout(5)), without trusting files that a command may have written."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple
+
+from ....system.repositories import find_worktree_root
+from ..mounts import contains_path
+from ..untrusted import list_names, read_file
+from .config import GitRunner
+
+
+class RepositoryLayout(NamedTuple):
+    """The real paths of a repository.
+
+    Attributes:
+        top: of the working tree.
+        own: the git directory of this working tree.
+        common: the git directory that all its worktrees share.
+    """
+
+    top: str
+    own: str
+    common: str
+
+
+def find_repository(git: GitRunner, root: str, home: str) -> RepositoryLayout | None:
+    """Return the repository that the sandbox of a project shows.
+
+    A ``.git`` file counts only if its target points back, or it could expose any repository on the machine.
+    """
+    top = find_worktree_root(root)
+    if top is None or contains_path(top, home):  # such as a repository of dotfiles
+        return None
+    entry = f"{top}/.git"
+    own = read_pointer(entry) or entry
+    if not os.path.isfile(f"{own}/HEAD"):
+        return None
+    if own == entry:
+        return RepositoryLayout(top, own, own)
+    common = read_pointer(f"{own}/commondir")
+    if common is not None:
+        is_linked = os.path.dirname(own) == f"{common}/worktrees" and read_pointer(f"{own}/gitdir") == entry
+        return RepositoryLayout(top, own, common) if is_linked else None
+    trees = (git.parse_config(read_file(os.path.realpath(f"{own}/config"))) or {}).get("core.worktree", ())
+    return (
+        RepositoryLayout(top, own, own)
+        if top in (os.path.realpath(os.path.join(own, each)) for each in trees)
+        else None
+    )
+
+
+def read_pointer(path: str) -> str | None:
+    """Return the real path that a ``.git``, ``gitdir`` or ``commondir`` file leads to, as git reads it."""
+    is_entry = os.path.basename(path).lower() == ".git"
+    real = os.path.realpath(path)
+    data = read_file(real)
+    if data is None:
+        return real if os.path.islink(path) else None
+    if is_entry and not data.startswith(b"gitdir: "):
+        return real if os.path.islink(path) else None
+    text = (data[len(b"gitdir: ") :] if is_entry else data).rstrip(b"\r\n").partition(b"\0")[0]
+    return os.path.realpath(os.path.join(os.path.dirname(path), os.fsdecode(text)))
+
+
+def list_worktrees(common: str) -> dict[str, str]:
+    """Return the path of each linked worktree, by its git directory."""
+    found = {}
+    for name in list_names(f"{common}/worktrees"):
+        directory = f"{common}/worktrees/{name}"
+        if data := read_file(f"{directory}/gitdir"):
+            entry = os.path.normpath(os.path.join(directory, os.fsdecode(data.rstrip(b"\r\n"))))
+            if entry.endswith("/.git") and "\0" not in entry:
+                found[directory] = os.path.dirname(entry)
+    return found
+
+
+def list_git_directories(common: str) -> list[str]:
+    """Return a git directory and those of its submodules: each has its own configuration and hooks."""
+    found, pending = [], [common]
+    while pending:
+        directory = pending.pop()
+        names = list_names(directory)
+        if "HEAD" not in names:  # the name of a submodule can contain slashes
+            pending += [f"{directory}/{name}" for name in names]
+            continue
+        if "config" in names:
+            found.append(directory)
+        pending += [f"{directory}/modules", f"{directory}/worktrees"]
+    return found

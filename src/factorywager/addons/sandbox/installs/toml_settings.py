@@ -1,0 +1,47 @@
+"""Copies of the user's TOML configuration, without comments, proxies and secrets."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ....errors import CorruptError
+from .registries import Registries, has_secret_name
+
+
+def read_user_toml(registries: Registries, path: str) -> dict[str, Any]:
+    """Return one of the user's files as a table.
+
+    Raises:
+        CorruptError: it is not TOML.
+    """
+    if not (text := registries.read_user_file(path)):
+        return {}
+    import tomllib
+
+    try:
+        return tomllib.loads(text)
+    except ValueError:
+        raise CorruptError(f"{path} is not valid TOML", hint="fix the file, then try again") from None
+
+
+def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> str:
+    """Return a table as TOML, without the texts whose keys look secret.
+
+    Args:
+        conceal: takes a key and its text, and returns the text to write.
+    """
+    from ....formats.toml_writing import write_document
+
+    def redact(key: str, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {
+                name: redact(name, each)
+                for name, each in value.items()
+                if not (has_secret_name(name) and (not isinstance(each, dict) or "value" in each))
+            }
+        if isinstance(value, list):
+            return [redact(key, each) for each in value]
+        return conceal(key, value) if isinstance(value, str) else value
+
+    return write_document(redact("", dict(table)))

@@ -1,0 +1,1 @@
+"""Search files, git, archives, logs and processes for copies of stored values, and report them."""

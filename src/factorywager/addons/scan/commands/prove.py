@@ -1,0 +1,160 @@
+"""Scan for plaintext copies of your secrets and print a report that others can verify.
+
+The one-page report lists what was searched, what was found and what to do next. The search is the same as in `fw scan`,
+except that .fwignore files apply only with `--fwignore`. Anything excluded is listed, and marks the report incomplete.
+
+`--json` and `--html` reports are sealed (HMAC) and signed (Ed25519) with keys that are created in your store on first
+use. Text reports are signed once the signing key exists. Check a report with `--verify`. To let others check it without
+your store, give them the output of `--public-key`.
+
+The exit status is 0 if the report is clean, 20 if a copy was found, and 21 if the scan was incomplete.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
+
+from .... import __version__
+from ....cli.options import flag, option
+from ....cli.output import BOLD, STDOUT, colorize, escape_text, fit_line
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ....cli.terminal import progress as line
+from ....errors import ArgumentValueError
+from ....records import signing
+from .. import page, proof, sealing
+from ..page import PageLine
+from .scan import ScopeOptions, build_scope
+from .sources import open_main_store
+
+if TYPE_CHECKING:
+    from .documents import Proof
+
+_HEADING_KINDS: Final = ("title", "head")
+
+
+class Options(ScopeOptions):
+    EXCLUSIVE = (("public_key", "json"),)
+    IGNORED = (
+        (
+            "verify",
+            "places",
+            "unknown",
+            "only",
+            "excepted",
+            "since",
+            "exclude",
+            "gitignore",
+            "largest",
+            "html",
+            "protected",
+        ),
+        ("html", "json"),
+    )
+    FORMER: ClassVar = {"--no-fwignore": ".fwignore files apply only with --fwignore"}
+
+    fwignore: bool = flag("--fwignore", help="exclude files that match .fwignore")
+    html: bool = flag("--html", help="print the sealed report as an HTML page")
+    verify: str | None = option("--verify", "FILE", "verify a report's seal and signature, and exit")
+    key: str | None = option(
+        "--key", "FILE", "with --verify: check the signature against this public key instead of using the store"
+    )
+    public_key: bool = flag("--public-key", help="print the public key for verifying this store's reports, and exit")
+
+
+def run(session: Session, options: Options) -> Result[Proof]:
+    if options.public_key:
+        return _public_key(session, options)
+    if options.verify is not None:
+        return _verify(session, options, options.verify)
+    if options.key is not None:
+        raise ArgumentValueError("--key requires --verify")
+    seals = options.html or options.json
+    notes = _dry_run_notes(session, options) if options.dry_run else []
+    report = proof.prove if seals and not options.dry_run else proof.build_unsealed_report
+    with line.make_scan_progress(session.output) as on_progress:
+        wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
+        made = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
+    text: str | None = None
+    if options.html and not options.dry_run:
+        text = session.run(sealing.seal_page(session.get_cached(open_main_store), made, escape_text))
+    elif not options.json:
+        text = _render_text(session, made)
+    document = {**made, **{name: made.get(name) for name in ("signer", "seal", "signature")}}
+    return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(made))
+
+
+def _dry_run_notes(session: Session, options: Options) -> list[str]:
+    """The notes of a dry run, which prints text in place of a page, and no seal."""
+    if not (options.html or options.json):
+        return ["--dry-run has no effect: a text report changes nothing"]
+    there = session.run(proof.check_sealing(session.get_cached(open_main_store)))
+    keys = "the store's keys" if there else "new keys that would be saved in the store"
+    return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
+
+
+def _exit_status(made: dict[str, Any]) -> int:
+    if made["scan"]["found"]:
+        return EXIT_FOUND
+    return 0 if made["clean"] and "Inconclusive" not in page.verdict(made) else EXIT_UNSEARCHED
+
+
+def _public_key(session: Session, options: Options) -> Result[Proof]:
+    options.reject_other_options("--public-key")
+    signer = session.run(signing.obtain(session.get_cached(open_main_store)))
+    try:
+        key = signer.public
+    finally:
+        signer.wipe()
+    return Result(
+        text=key.pem.rstrip(), note=f"this is public key {key.id}; others can use it to verify this store's reports"
+    )
+
+
+def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
+    options.reject_other_options("--verify", besides=["key"])
+    sealed = session.run(sealing.read(path))
+    if options.key is None:
+        session.run(sealing.verify(session.get_cached(open_main_store), sealed))
+        matches = "valid signature" if sealed.report is None else "valid seal"
+    else:
+        key = session.run(signing.read_public_key(options.key))
+        sealing.verify_with(key, sealed)
+        matches = f"valid signature from key {key.id}"
+    note = f"{matches}: {sealed.title[:1].lower()}{sealed.title[1:]}"
+    report = sealed.report
+    if sealed.is_page_unsealed:
+        session.output.warning(
+            "this page is from version 1.3, which sealed only the embedded report, not the visible text; add --json "
+            "to print the verified report"
+        )
+    return Result(None if report is None else lambda: cast("Proof", report), note=note)
+
+
+def _render_text(session: Session, made: dict[str, Any]) -> str:
+    """The page as text, signed if the store has a key for it."""
+    lines = [PageLine(each.kind, (escape_text("".join(each.parts)),)) for each in page.lines(made)]
+    signed = session.run(sealing.sign_text(session.get_cached(open_main_store), "\n".join(map(_indent_line, lines))))
+    if signed is None:
+        lines.append(
+            PageLine(
+                "line",
+                (
+                    "This report is not signed. Use --json or --html, or run `fw prove --public-key` once to sign "
+                    "text reports too.",
+                ),
+            )
+        )
+    if signed is None or os.isatty(1):  # in a file, colours would be bytes that were not signed
+        written = ((each.kind, _indent_line(each)) for each in lines)
+        if signed is None:  # the lines of a signed text stay whole, so that it can be copied
+            written = ((kind, fit_line(each, 4, STDOUT)) for kind, each in written)
+        text = (colorize(each, BOLD) if kind in _HEADING_KINDS else each for kind, each in written)
+        return "\n".join([*text, *([] if signed is None else [signed.rpartition("\n")[2]])])
+    return signed
+
+
+def _indent_line(line: PageLine) -> str:
+    return ("" if line.kind in _HEADING_KINDS else "  - " if line.kind == "item" else "  ") + line.parts[0]

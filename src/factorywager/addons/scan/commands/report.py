@@ -1,0 +1,250 @@
+"""The text output of `scan`: a table of findings, advice, and everything that was skipped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ....cli.results import Table
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_manifest, format_command_argument
+from ....model.plurals import format_count
+from ....model.settings import FORWARDED
+from ....model.shell import quote_argument
+from ....system.files.descriptor import BLOCKED_BY_MACOS
+from ..document import append_gaps, coverage, describe_places, describe_reason
+from ..exposure import Exposure
+from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
+from ..stored_values import (
+    CONFIGURATION_ONLY,
+    FORGOTTEN,
+    FROM_COMMAND,
+    MIN_VALUE_LENGTH,
+    ORDINARY,
+    PROTECTED,
+    TOO_SHORT,
+    UNREADABLE,
+    SkippedEntry,
+)
+from .sources import open_main_store
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from ....model import Ref
+    from ..scan import ScanReport
+
+_MAX_NAMED: Final = 10  # entries in one note
+_MAX_GAPS: Final = 3  # skipped paths that are named without --verbose
+
+_READERS: Final = {Exposure.PUSHED: "pushed", Exposure.USERS: "all users"}
+
+
+def build_findings_table(session: Session, report: ScanReport) -> Table:
+    """The copies, and who can read each."""
+    heads = ["WHERE", "KIND", "EXPOSURE", "SECRET", "FINGERPRINT"]
+    return Table(heads, [_row(session, report, finding) for finding in report.findings], ("FINGERPRINT",))
+
+
+def _row(session: Session, report: ScanReport, finding: Finding) -> list[str]:
+    where = finding.target.path if finding.line is None else f"{finding.target.path}:{finding.line}"
+    commit = f" ({finding.commits[0][:12]})" if finding.commits else ""
+    more = f" (and {finding.more} more)" if finding.more else ""
+    secrets = _label_entries(session, report, finding) or "-"
+    return [where + commit + more, finding.kind, describe_exposure(finding), secrets, finding.fingerprint]
+
+
+def describe_exposure(finding: Finding) -> str:
+    """The kind of place, and who can read it besides the owner."""
+    place = finding.target.place
+    readers = "" if finding.exposure is None else _READERS.get(Exposure(finding.exposure), "")
+    return ", ".join(filter(None, (place, readers)))
+
+
+def _label_entry(session: Session, report: ScanReport, ref: Ref, member: str = "") -> str:
+    """Like `label_secret`, but also for the other profiles and projects that were searched."""
+    label = label_secret(session, ref)
+    if label == str(ref) and ref in report.variables:
+        label = f"{report.variables[ref]} ({ref.service})"
+    return f"{label} · {member}" if member else label
+
+
+def _label_entries(session: Session, report: ScanReport, finding: Finding) -> str:
+    named = ", ".join(_label_entry(session, report, ref, member) for ref, member, _ in finding.list_entries())
+    old = "revoked value" if finding.is_revoked else "previous version"
+    return named + f" ({old})" * finding.is_replaced
+
+
+def summarize_scan(session: Session, report: ScanReport, *, is_partial: bool, verbose: bool) -> str:
+    """The result in one line, which counts everything that was not searched."""
+    searched = f"searched {describe_places(report.searched)}"
+    gaps = ", ".join(count_gaps(report))
+    gaps += ", see --verbose" if gaps and not verbose else ""
+    if gaps and not report.findings and not any(report.searched.values()):
+        return f"Nothing was scanned ({gaps})."
+    details = "; ".join(filter(None, (searched, _count_foreign(session, report), gaps)))
+    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
+
+
+def _count_foreign(session: Session, report: ScanReport) -> str:
+    """Why the summary counts more secrets than the project has; empty if it does not."""
+    manifest = None if report.findings else find_manifest(session)
+    foreign = 0 if manifest is None else sum(ref.service not in manifest.services for ref in report.searched_for)
+    return f"includes {format_count(foreign, 'secret')} from outside this project" if foreign else ""
+
+
+def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
+    """What was found, without what was searched."""
+    copies = sum(1 + each.more for each in report.findings if each.refs)
+    unknown = sum(1 + each.more for each in report.findings if not each.refs)
+    found = []
+    if copies:
+        secrets = format_count(len({ref for each in report.findings for ref in each.refs}), "secret")
+        found.append(f"{copies:,} plaintext {'copy' if copies == 1 else 'copies'} of {secrets}")
+    if unknown:
+        found.append(format_count(unknown, "possible secret"))
+    if found:
+        return f"Found {' and '.join(found)}"
+    new = "new " if report.accepted else ""
+    secrets = f" of {format_count(len(report.searched_for), 'secret')}" if report.searched_for else ""
+    return f"No {new}plaintext copies{secrets} found{', but the scan is incomplete' if is_partial else ''}"
+
+
+def count_gaps(report: ScanReport) -> Iterator[str]:
+    """The numbers of paths and secrets that were not searched, whatever the reason."""
+    if report.skipped:
+        yield f"{format_count(len(report.skipped), 'path')} skipped"
+    if excluded := sum(each.files + each.directories for each in report.excluded):
+        yield f"{format_count(excluded, 'path')} excluded"
+    if any(each.by.startswith("--since") for each in report.excluded):
+        yield "older files and commits excluded"
+    if secrets := {left.ref for left in report.left_out if not left.is_replaced}:
+        yield f"{format_count(len(secrets), 'secret')} skipped"
+    if report.earlier or any(left.is_replaced for left in report.left_out):
+        yield "some previous versions skipped"
+
+
+def list_notes(
+    session: Session, report: ScanReport, *, verbose: bool = False, is_accepted: bool = False
+) -> Iterator[str]:
+    """What to do about the findings, unless they go into a baseline, and what was not searched."""
+    advice = list(_advise(session, report))
+    if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
+        advice = ["remove the values from these files; for a .env file, run `fw import`"]
+    yield from advice
+    _warn_of_secrets(session, report)
+    warn_of_unsearched(session, report)
+    warned = {each.path for each in report.unsearched}
+    skipped = [each for each in report.skipped if each.path not in warned]
+    if verbose:
+        yield from _list_details(session, report, skipped)
+        return
+    gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
+    yield from map(_describe_skipped, gaps[:_MAX_GAPS])
+    if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
+        more = f" and {len(blocked) - _MAX_NAMED:,} more" * (len(blocked) > _MAX_NAMED)
+        yield f"not searched: {', '.join(blocked[:_MAX_NAMED])}{more} ({BLOCKED_BY_MACOS})"
+
+
+def warn_of_unsearched(session: Session, report: ScanReport) -> None:
+    for each in report.unsearched:
+        session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
+
+
+def _advise(session: Session, report: ScanReport) -> Iterator[str]:
+    seen: set[tuple[Ref, str]] = set()
+    replaced: set[tuple[Ref, str]] = set()
+    ends: set[tuple[str, str]] = set()
+    main = session.get_cached(open_main_store).name if report.findings and session.store == FORWARDED else ""
+    for finding in report.findings:
+        entries = [(ref, source or main) for ref, _, source in finding.list_entries()]
+        if finding.is_replaced:
+            replaced.update(() if finding.is_revoked else entries)
+            continue
+        seen.update(entries if finding.target.place in SEEN_BY_OTHERS else ())
+        if finding.revoke is not None:
+            ends.add((_label_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
+    for ref, source in sorted(seen)[:_MAX_NAMED]:
+        step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
+        step = step or f"run `fw rotate {_format_entry(session, ref, source)} --leaked` to replace it"
+        yield f"{_label_entry(session, report, ref)} may have leaked; {step}"
+    for subject, sentence in sorted(ends):
+        yield f"to revoke {subject}: {sentence}"
+    for ref, source in sorted(replaced)[:_MAX_NAMED]:
+        step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
+        step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
+        yield f"a previous version of {_label_entry(session, report, ref)} may still be valid; {step}"
+
+
+def _format_entry(session: Session, ref: Ref, source: str) -> str:
+    """Return the arguments that select an entry from the current directory."""
+    if not source:
+        return format_command_argument(session, ref)
+    return (
+        f"{format_command_argument(session, ref).removesuffix(session.store_option)} --store {quote_argument(source)}"
+    )
+
+
+def _describe_skipped(skipped: SkippedPath) -> str:
+    return f"skipped {skipped.path}: {describe_reason(skipped.why)}"
+
+
+def _list_details(session: Session, report: ScanReport, skipped: Sequence[SkippedPath]) -> Iterator[str]:
+    """Everything that the summary only counts."""
+    yield from map(_describe_skipped, skipped)
+    for by, files, directories in report.excluded:
+        ending = "y" if directories == 1 else "ies"
+        yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{ending}"
+    for left in report.left_out:
+        what = "a previous version of " * left.is_replaced + _label_entry(session, report, left.ref, left.member)
+        advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
+        yield f"did not search for {what}: {describe_reason(left.why)}{advice}"
+    if report.earlier:
+        secrets = format_count(report.earlier, "secret")
+        yield f"did not search for previous versions of {secrets}; use --earlier to include them"
+    if report.findings and report.key_id is None:
+        yield "fingerprints are valid for this run only, because the store has no fingerprint key yet"
+    yield f"searched {report.bytes / 1e6:,.1f} MB for {format_count(report.values, 'value')} in {report.seconds:.1f} s"
+
+
+def describe_result(report: ScanReport) -> str:
+    """The result with the reasons for every gap, for output that has no ``--verbose``."""
+    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    return append_gaps(
+        f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report)
+    )
+
+
+def _warn_of_secrets(session: Session, report: ScanReport) -> None:
+    """Warn of the secrets that cannot be searched for."""
+    by_reason: dict[str, list[SkippedEntry]] = {}
+    for left in report.left_out:
+        if left.is_secret or not left.is_replaced:
+            by_reason.setdefault(left.why, []).append(left)
+    for why, entries in by_reason.items():
+        names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
+        named = ", ".join(names[:_MAX_NAMED]) + f" and {len(names) - _MAX_NAMED:,} more" * (len(names) > _MAX_NAMED)
+        if why == TOO_SHORT:
+            session.output.warning(
+                f"did not search for {named}: values shorter than {MIN_VALUE_LENGTH} characters match too "
+                "much by chance"
+            )
+        elif why == ORDINARY:
+            session.output.warning(
+                f"did not search for {named}: common words match too much by chance (use --only NAME to search anyway)"
+            )
+        elif why == PROTECTED:
+            session.output.warning(
+                f"did not search for {named} (protected); add --protected to search for protected secrets too"
+            )
+        elif why.startswith(UNREADABLE):
+            session.output.warning(f"did not search for {named}: the value {why}")
+        elif why == FROM_COMMAND:
+            session.output.warning(f"did not search for {named}: a scan does not run the command that prints the value")
+        elif why == FORGOTTEN:
+            session.output.warning(
+                f"did not search for the leaked value of {named} because it is no longer stored; once it is revoked, "
+                f"run `fw revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
+            )
+    if report.needs_values and report.has_no_secrets:
+        session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

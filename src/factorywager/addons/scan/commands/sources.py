@@ -1,0 +1,46 @@
+"""Choose the stores and the projects whose values `scan` and `prove` search for."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+from ....model.settings import FORWARDED
+from ....project.location import get_current_directory
+from ....project.scanned_values import add_projects, find_projects
+from ....stores.forwarded.own_store import find_own_store
+from ....stores.registry import list_other_local_stores
+from ....system.repositories import find_worktree_root
+from ..exclusions import FWIGNORE, GITIGNORE
+from ..other_values import OtherStore
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from ....flow import Flow
+    from ....operations import Operations
+    from ..other_values import OtherValues
+    from ..scan import Scope
+
+
+def open_main_store(session: Session) -> Operations:
+    """Open the store that has the keys of baselines and reports: under `fw ssh`, this machine's own if it has one."""
+    own = find_own_store(session.settings)
+    return session.operations if own is None else session.open_store(own)
+
+
+def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None]:
+    """Add this user's other stores, and the projects of the current directory and of what is scanned."""
+    opened, main = session.get_cached(lambda _: ExitStack()), session.get_cached(open_main_store)
+    if main is not session.operations:
+        found.stores[FORWARDED] = OtherStore(FORWARDED, session.operations)
+    if session.settings.named_store in (None, FORWARDED):
+        for name in list_other_local_stores((yield from main.serving(main.terms())).name):
+            found.stores[name] = OtherStore(name, opened.enter_context(closing(session.open_store(name))))
+    is_git = scope.stage is not None
+    current = [get_current_directory()] if get_current_directory() else []
+    paths = [top for each in current if (top := find_worktree_root(each))] if is_git else scope.paths
+    rule_files = [
+        name for name, applies in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore or is_git)) if applies
+    ]
+    directories = [*current, *find_projects(paths, scope.exclude, rule_files)]
+    yield from add_projects(found, directories, session.operations, session.settings, opened)

@@ -1,0 +1,88 @@
+"""`Exposure`: who can read a plaintext copy, as far as this machine can tell."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Sequence
+from enum import StrEnum
+from typing import Final
+
+from ...errors import PlatformError
+from ...flow.time_slices import Steps
+from .finding import Finding
+from .program_output import read_git_output
+
+_ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log", "trash"})
+
+
+class Exposure(StrEnum):
+    """Who can read a plaintext copy."""
+
+    PUSHED = "pushed"  # everyone who can read a remote of the repository
+    USERS = "users"  # every user of this machine
+    OWN = "own"  # its owner, and at most a group
+
+
+def add_exposure(found: Sequence[Finding]) -> list[Finding]:
+    """Findings with their exposure, unless it is known already, or cannot be known."""
+    modes = _PermissionCache()
+
+    def of(finding: Finding) -> str | None:
+        place, path, _ = finding.target
+        if place == "process":  # proc(5)
+            return Exposure.USERS if path.endswith("/cmdline") else Exposure.OWN
+        return modes.of(path.partition("!")[0]) if place in _ON_A_DISK else finding.exposure
+
+    return [finding._replace(exposure=of(finding)) for finding in found]
+
+
+def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]:
+    """Findings in a repository's objects with their exposure: whether a remote has one of their commits.
+
+    Args:
+        directory: the folder of the repository's objects.
+    """
+    commits = {commit for finding in found for commit in finding.commits}
+    unpushed = commits
+    try:
+        if commits and (yield from read_git_output("for-each-ref", "--count=1", "refs/remotes", repository=directory)):
+            given = "".join(f"{commit}\n" for commit in sorted(commits)).encode()
+            left = yield from read_git_output(
+                "rev-list", "--stdin", "--not", "--remotes", repository=directory, given=given
+            )
+            unpushed = commits.intersection(left.decode().split())
+    except PlatformError:
+        return list(found)
+    here = _PermissionCache().of(directory)
+    return [each._replace(exposure=here if unpushed.issuperset(each.commits) else Exposure.PUSHED) for each in found]
+
+
+class _PermissionCache:
+    """Decides whether every user can read a file, by its mode and those of the folders above it.  Remembers folders."""
+
+    def __init__(self) -> None:
+        self._files: dict[str, Exposure | None] = {}
+        self._folders: dict[str, bool] = {os.sep: True}
+
+    def of(self, path: str) -> Exposure | None:
+        """The exposure of a file; ``None`` if the system does not show it."""
+        if path not in self._files:
+            self._files[path] = self._of(path)
+        return self._files[path]
+
+    def _of(self, path: str) -> Exposure | None:
+        if os.name == "nt":
+            return None
+        whole = os.path.realpath(path)
+        try:
+            is_open = os.stat(whole).st_mode & stat.S_IROTH and self._is_passable(os.path.dirname(whole))
+        except OSError:
+            return None
+        return Exposure.USERS if is_open else Exposure.OWN
+
+    def _is_passable(self, folder: str) -> bool:
+        if folder not in self._folders:
+            mode = os.stat(folder).st_mode
+            self._folders[folder] = bool(mode & stat.S_IXOTH) and self._is_passable(os.path.dirname(folder))
+        return self._folders[folder]

@@ -1,0 +1,140 @@
+"""Search what git is about to commit or push: staged files, a commit message, or pushed objects.
+
+.. versionadded:: 1.4
+"""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...errors import ArgumentValueError, PlatformError
+from ...flow.time_slices import Steps
+from .archives import ArchiveSearch
+from .exclusions import INDEX, CommittedRules
+from .finding import ScanTarget
+from .git_objects import parse_staged
+from .locator import FileLocator
+from .names import FileNameLocator
+from .program_output import read_git_output
+from .repository import RepositorySearch
+from .unpacking import UnpackLimits
+
+if TYPE_CHECKING:
+    from .finding import Findings
+    from .scanner import Scanner
+
+# `diff.relative` and `diff.orderFile` are a user's settings; the first would leave out what is in other folders.
+_DIFF_STAGED: Final = (
+    *("diff", "--cached", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-ext-diff", "--no-textconv"),
+    *("--no-relative", "-O/dev/null", "--ignore-submodules=none", "--diff-filter=d"),
+)
+
+# After this line `git commit --verbose` shows the change, and drops it (git-commit(1), --cleanup).
+_SCISSORS: Final = re.compile(rb"^. -{24} >8 -{24}\r?$", re.MULTILINE)
+
+_NULL_OBJECT: Final = re.compile(
+    "0{40,64}"
+)  # in place of an object: the ref does not exist, or is deleted (githooks(5))
+_GLOB: Final = frozenset("*?[")
+
+
+class StagedFiles(NamedTuple):
+    """The object of each path that the index holds and the last commit does not."""
+
+    objects: Mapping[str, str]
+
+
+class CommitMessage(NamedTuple):
+    """A commit's message, as the editor left it."""
+
+    text: bytes
+
+
+class PushedObjects(NamedTuple):
+    """Objects that are about to be pushed.
+
+    Attributes:
+        remote: the name of the remote, or its URL; empty if it is not known.
+        objects: the names of the objects that the refs will have.
+        there: those of the objects that the remote's refs have.
+    """
+
+    remote: str
+    objects: Sequence[str]
+    there: Sequence[str] = ()
+
+
+GitChanges = StagedFiles | CommitMessage | PushedObjects
+
+
+def read_staged() -> Steps[StagedFiles]:
+    """The staged files of the repository around the current directory.
+
+    Raises:
+        ArgumentValueError: there is no repository here.
+    """
+    yield
+    try:
+        return StagedFiles(parse_staged((yield from read_git_output(*_DIFF_STAGED))))
+    except PlatformError as error:
+        raise ArgumentValueError("cannot read the staged changes", hint=error.message) from None
+
+
+def parse_pre_push(remote: str, lines: str) -> PushedObjects:
+    """Parse a pre-push hook's standard input (githooks(5)): local ref and object, remote ref and object."""
+    updates = [words for line in lines.splitlines() if len(words := line.split(" ")) == 4]
+    return PushedObjects(
+        remote,
+        [words[1] for words in updates if not _NULL_OBJECT.fullmatch(words[1])],
+        [words[3] for words in updates if not _NULL_OBJECT.fullmatch(words[3])],
+    )
+
+
+def search_stage(
+    stage: GitChanges, scanner: Scanner, findings: Findings, exclude: Sequence[str] = (), *, fwignore: bool = True
+) -> Steps[None]:
+    """Search one of these changes.
+
+    Args:
+        exclude: patterns of the files to leave out, from the top of the work tree on.
+        fwignore: whether to follow the `.fwignore` files that git is about to keep.
+
+    Raises:
+        PlatformError: git failed.
+    """
+
+    def rules(*commits: str) -> CommittedRules:
+        return CommittedRules(commits, read_git_output, findings, exclude, fwignore=fwignore)
+
+    archives = ArchiveSearch(scanner, findings, UnpackLimits())
+    match stage:
+        case StagedFiles(objects):
+            if objects:
+                findings.searching = "staged changes"
+                names = FileNameLocator(sorted(objects), "staged")
+                yield from scanner.stream(names, io.BytesIO(names.text).readinto)
+                left_out = yield from rules(INDEX).find_excluders(list(objects))
+                for by in left_out.values():
+                    findings.record_excluded(by, is_directory=False)
+                paths = {name: names.mask(path) for path, name in objects.items() if path not in left_out}
+                if paths:
+                    yield from RepositorySearch(None, scanner, findings, archives).search_objects(paths)
+        case CommitMessage(text):
+            cut = _SCISSORS.search(text)
+            findings.searching = "the commit message"
+            target = ScanTarget("message", "commit message")
+            yield from scanner.stream(FileLocator(target), io.BytesIO(text[: cut.start()] if cut else text).readinto)
+            findings.searched["message"] += 1
+        case PushedObjects(remote, objects, there):
+            findings.searching = "the pushed commits"
+            wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in there]).encode()
+            if remote and _GLOB & set(remote):
+                known: tuple[str, ...] = ()
+            else:
+                known = ("--not", f"--remotes={remote}" if remote else "--remotes")
+            if objects:
+                repository = RepositorySearch(None, scanner, findings, archives, rules(*objects))
+                yield from repository.search_listed(wanted, known)

@@ -1,0 +1,165 @@
+"""`prove`: a report of the search, its findings and the remaining steps; `sealing` seals and signs it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from ...flow import Flow
+from ...flow.progress import OnProgress, ignore_progress
+from ...model.shell import quote_argument
+from ...records import keys, leaks, signing
+from ...records.fingerprints import Fingerprints
+from .document import build_document
+from .finding import NOT_STORES, SEEN_BY_OTHERS, format_entry_arguments
+from .scan import ScanReport, Scope, scan, scan_with_key
+from .sealing import FORMAT, seal
+from .stored_values import CONFIGURATION_ONLY
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ...operations import Operations
+
+
+def prove(
+    operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore_progress
+) -> Flow[dict[str, Any]]:
+    """Scan, seal the report with the store's key, and sign it with another, which are created if there are none.
+
+    Args:
+        version: of this program.
+
+    Raises:
+        as `scan.scan` does.
+
+    .. versionadded:: 1.4
+    """
+    seals = yield from keys.obtain(operations)
+    try:
+        signer = yield from signing.obtain(operations)
+        try:
+            report = yield from scan_with_key(Fingerprints(seals.key()), operations, scope, on_progress)
+            replaced = yield from _list_replaced_leaks(operations, scope)
+            return seal(seals, signer, _build_report(operations.name, scope, report, version, replaced))
+        finally:
+            signer.wipe()
+    finally:
+        seals.wipe()
+
+
+def build_unsealed_report(
+    operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore_progress
+) -> Flow[dict[str, Any]]:
+    """Make the same report with neither seal nor signature.  Writes nothing.
+
+    .. versionadded:: 1.4
+    """
+    report = yield from scan(operations, scope, on_progress)
+    return _build_report(operations.name, scope, report, version, (yield from _list_replaced_leaks(operations, scope)))
+
+
+def check_sealing(operations: Operations) -> Flow[bool]:
+    """Refuse what sealing a report would refuse; returns whether the store has both keys by now.
+
+    .. versionadded:: 1.4
+    """
+    there = True
+    for module in (keys, signing):
+        found = yield from module.find(operations)
+        if found is None:
+            there = False
+            found = yield from module.obtain(operations)  # `operations` are those of a rehearsal
+        found.wipe()
+    return there
+
+
+def _list_replaced_leaks(operations: Operations, scope: Scope) -> Flow[list[dict[str, Any]]]:
+    """The entries that others may have seen, and that have had a different value since."""
+    return [
+        {
+            **leak.ref._asdict(),
+            "where": leak.where,
+            "found": _format_time(leak.found),
+            "changed": _format_time(leak.changed),
+            "revoked": leak.is_revoked,
+        }
+        for leak in (yield from leaks.list_leaks(operations))
+        if not leak.is_open and scope.service in (None, leak.ref.service)
+    ]
+
+
+def _format_time(moment: datetime | None) -> str | None:
+    return None if moment is None else moment.isoformat(timespec="seconds")
+
+
+def _build_report(
+    store: str, scope: Scope, report: ScanReport, version: str, replaced: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
+    from platform import machine, node, release, system
+
+    scanned = build_document(report)
+    places = scope.places - {place for place in ("process", "journal") if not report.searched.get(place)}
+    return {
+        "format": FORMAT.number,
+        "made": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
+        "version": version,
+        "host": node(),
+        "system": f"{system()} {release()} {machine()}",
+        "store": store,
+        "paths": report.said[: len(scope.paths)],
+        "plan": _describe_scope(scope._replace(places=places, exclude=report.said[len(scope.paths) :])),
+        "entries": [ref._asdict() for ref in report.searched_for],
+        "clean": report.is_clean,
+        "complete": _is_complete(report),
+        "scan": scanned,
+        "remains": list_remaining_steps(scanned["found"]),
+        "replaced": replaced,
+    }
+
+
+def _describe_scope(scope: Scope) -> dict[str, Any]:
+    since = scope.limits.since
+    return {
+        "places": sorted(scope.places),
+        "unknown": scope.unknown,
+        "service": scope.service,
+        "only": list(scope.only),
+        "excepted": list(scope.excepted),
+        "earlier": scope.earlier,
+        "exclude": list(scope.exclude),
+        "fwignore": scope.fwignore,
+        "gitignore": scope.gitignore,
+        "since": None if since is None else time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(since)),
+        "largest": scope.limits.largest,
+    }
+
+
+def _is_complete(report: ScanReport) -> bool:
+    """Whether everything was searched, for every value that is a secret, and nothing was left out by choice either."""
+    left_out = [left for left in report.left_out if left.why != CONFIGURATION_ONLY]
+    return bool(report.values) and not (report.skipped or report.excluded or left_out or report.earlier)
+
+
+def list_remaining_steps(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """The remaining steps for each entry: rotate what others may have seen, revoke old values, and remove the rest."""
+    steps: dict[tuple[str, str, str, bool, bool], dict[str, Any]] = {}
+    for finding in found:
+        replaced, revoked = finding["replaced"], finding["revoked"]
+        for entry in finding["entries"] or ({"service": "", "name": ""},):
+            service, name = entry["service"], entry["name"]
+            begun = {"rotate": False, "replaced": replaced, "command": None, "revoke": [], "places": []}
+            key = (service, name, entry.get("source", ""), replaced, revoked)
+            step = steps.setdefault(key, {"service": service, "name": name, **begun})
+            step["rotate"] = step["rotate"] or (finding["place"] in SEEN_BY_OTHERS and not replaced)
+            if finding["path"] not in step["places"]:
+                step["places"].append(finding["path"])
+            if finding["revoke"] not in (None, *step["revoke"]) and not revoked:
+                step["revoke"].append(finding["revoke"])
+    for (service, name, source, replaced, revoked), step in steps.items():
+        if name and not revoked and source not in NOT_STORES:
+            entry = format_entry_arguments(service, name) + (source and f" --store {quote_argument(source)}")
+            leaked = f"factorywager rotate {entry} --leaked" if step["rotate"] else f"factorywager set {entry}"
+            step["command"] = f"factorywager revoke {entry}" if replaced else leaked
+    return list(steps.values())

@@ -1,0 +1,73 @@
+"""`SyncBase`: the last synced state of each entry. It is stored in the encrypted records, never in git."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from json import dumps, loads
+from typing import Final
+
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.stored_format import StoredFormat
+from ...records.reader import JournalReader
+from ...stores.store import PLAIN
+from .merging import SyncedState
+from .record import AppliedChange
+
+FORMAT: Final = StoredFormat("the sync state", 1)
+FORMAT_REF: Final = Ref("base", "format")
+
+
+class SyncBase:
+    """The merge base for one remote.
+
+    Args:
+        records: whose vault holds it; writing needs their lock.
+    """
+
+    def __init__(self, records: JournalReader[AppliedChange], pairing: str) -> None:
+        self.records = records
+        self._service = f"base/{pairing}"
+        self._place = Ref("places", pairing)
+
+    def read(self) -> Flow[dict[str, SyncedState]]:
+        """The entries in step, by name; none before the first run."""
+        held = yield from self.records.vault.get_many(self._service, None, self.records.terms())
+        return {name: SyncedState(*loads(value.reveal())) for name, value in held.items()}
+
+    def place(self) -> Flow[str | None]:
+        """The place of the other store's entries then; ``None`` if it is not known."""
+        found = yield from self.records.vault.get(self._place, self.records.terms())
+        return None if found is None else found.reveal()
+
+    def set_place(self, place: str) -> Flow[None]:
+        """Remember a new place; the entries in step with the earlier one are forgotten by then."""
+        terms = self.records.terms()
+        yield from self.records.vault.set(FORMAT_REF, Secret(str(FORMAT.number)), terms, PLAIN)
+        yield from self.records.vault.set(self._place, Secret(place), terms, PLAIN)
+
+    def write(self, name: str, known: SyncedState | None) -> Flow[None]:
+        """Remember that an entry is in step, or that it is in neither store."""
+        ref, terms = Ref(self._service, name), self.records.terms()
+        if known is None:
+            yield from self.records.vault.delete(ref, terms)
+        else:
+            yield from self.records.vault.set(ref, Secret(dumps(known)), terms, PLAIN)
+
+    def write_many(self, known: Mapping[str, SyncedState | None]) -> Flow[None]:
+        """Do the same as `write`, for many."""
+        if not known:
+            return
+        values = {name: Secret(dumps(each)) for name, each in known.items() if each is not None}
+        terms = self.records.terms()
+        if values:
+            yield from self.records.vault.set_many(self._service, values, terms, PLAIN)
+        yield from self.records.vault.delete_many(self._service, [each for each in known if each not in values], terms)
+
+
+def check_format(records: JournalReader[AppliedChange]) -> Flow[None]:
+    """
+    Raises:
+        UnavailableError: a later version remembers these pairings.
+    """
+    FORMAT.check_version_record((yield from records.vault.get(FORMAT_REF, records.terms())))

@@ -1,0 +1,101 @@
+"""Sync your store with a remote: pull its changes and push yours.
+
+A secret that changed on both sides is a conflict, and neither side is modified. Deletions are synced only with
+`--prune`, or if the manifest allows them. An interrupted sync resumes on the next run. Use `fw sync undo` to
+undo the last sync.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Final
+
+from ....cli.options import flag, option
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....errors import ArgumentValueError, CanceledError, CorruptError
+from ....flow import Deadline
+from ....model.plurals import format_count
+from ....model.stored_format import StoredFormat
+from ....system.files.reading import FileKind, read_user_file
+from ..merging import SyncConsent
+from .common import (
+    DEFAULT_CONSENT,
+    SyncOptions,
+    build_plan_document,
+    build_plan_table,
+    describe_change,
+    describe_other_profiles,
+    list_notes,
+    needs_attention,
+    open_sync,
+)
+
+if TYPE_CHECKING:
+    from ..execution import ChangePlan
+    from .documents import SyncPlanned
+
+
+FORMAT: Final = StoredFormat("the sync plan", 1)
+
+
+class Options(SyncOptions):
+    EXCLUSIVE = tuple(("plan", name) for name in DEFAULT_CONSENT._fields)
+
+    plan: str | None = option("--plan", "FILE", "apply exactly the plan saved by `fw sync plan --save`")
+    yes: bool = flag("--yes", "-y", help="do not ask for confirmation")
+
+
+def run(session: Session, options: Options) -> Result[SyncPlanned]:
+    seal, consent = (None, options.consent) if options.plan is None else _read_saved_plan(options.plan, options.timeout)
+
+    def agree(plan: ChangePlan) -> None:
+        for line in list_notes(plan):
+            session.output.note(line)
+        changes = [change for change in plan.changes if change.will_apply]
+        if not changes or options.yes or seal is not None or not session.at_terminal:
+            return
+        for change in changes:
+            session.output.note(f"{describe_change(plan, change)}: {plan.label(change.name)}")
+        if not session.prompts.confirm(f"Apply {format_count(len(changes), 'change')}?"):
+            raise CanceledError("canceled; nothing was changed")
+
+    with open_sync(session, options.pairing) as syncs:
+        if options.dry_run:
+            plan = session.run(syncs.plan(consent))
+            rejected = session.run(syncs.check_writable(plan))
+            count = sum(change.will_apply and change.name not in rejected for change in plan.changes)
+            return Result(
+                lambda: build_plan_document(session, syncs, plan, failed=rejected, consent=consent),
+                table=build_plan_table(plan, rejected),
+                note=(*list_notes(plan), f"would apply {format_count(count, 'change')}"),
+                failure=next(iter(rejected.values()), None),
+            )
+        outcome = session.run(syncs.apply(consent, seal, agree))
+        done = {change.name for change in outcome.done}
+        document = build_plan_document(session, syncs, outcome.plan, done, outcome.failed, consent)
+        first = next(iter(outcome.failed.values()), None)
+        return Result(
+            lambda: document,
+            table=build_plan_table(outcome.plan, outcome.failed),
+            note=(
+                f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
+                *describe_other_profiles(session, syncs.pairing),
+            ),
+            status=EXIT_NEEDS_ATTENTION if needs_attention(outcome.plan) else 0,
+            failure=outcome.failure or first,
+        )
+
+
+def _read_saved_plan(path: str, timeout: float) -> tuple[str, SyncConsent]:
+    """The seal of a plan that was saved, and what the user had allowed then."""
+    raw = read_user_file(path, FileKind("a sync plan", 1 << 26), Deadline(timeout)).raw
+    try:
+        said = json.loads(raw)
+        FORMAT.check_version(said.get("format"))
+        return str(said["seal"]), SyncConsent(**said["allowed"])
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
+        raise ArgumentValueError(
+            f"{path} is not a valid sync plan", hint="create one with `fw sync plan --save FILE`"
+        ) from None

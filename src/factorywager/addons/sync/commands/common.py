@@ -1,0 +1,191 @@
+"""Code shared by the ``sync`` commands: their options, opening the remote, and displaying a plan."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final, cast
+
+from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
+from ....cli.project import current
+from ....cli.results import Table
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....project.team_copies import TeamCopies
+from ....project.trust import Trust
+from ..execution import ChangePlan
+from ..merging import PROTECTED, EntryChange, SyncAction, SyncConsent
+from ..remote import SyncRemote, read_remotes, select_remote
+from ..spellings import ProjectNames
+from ..syncer import Syncer
+
+if TYPE_CHECKING:
+    from typing import Literal
+
+    from ....cli.session import Session
+    from .documents import SyncAllowed, SyncPlanned
+
+
+DEFAULT_CONSENT: Final = SyncConsent()  # only the changes that are always made
+
+
+def _parse_count(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and len(text) < 10):
+        raise ArgumentValueError("expected the number of deletions as an integer")
+    return int(text)
+
+
+class SyncOptions(ProjectOptions, DryRunOptions):
+    """The options of commands that plan: the changes that the user allows."""
+
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+    prune: bool = flag("--prune", help="also delete secrets that were deleted on the other side")
+    deletions: int | None = option(
+        "--deletions",
+        "N",
+        "like --prune, but confirm exactly N deletions; required for bulk deletions",
+        read=_parse_count,
+    )
+    adopt: tuple[str, ...] = repeated(
+        "--adopt", "NAME", "allow changes to a secret that was created on the remote outside this sync (repeatable)"
+    )
+    here: tuple[str, ...] = repeated("--here", "NAME", "resolve a conflict by keeping the local value (repeatable)")
+    there: tuple[str, ...] = repeated("--there", "NAME", "resolve a conflict by keeping the remote value (repeatable)")
+
+    newer: tuple[str, ...] = repeated(
+        "--newer", "NAME", "resolve a conflict by keeping the value with the later timestamp (repeatable)"
+    )
+
+    @property
+    def consent(self) -> SyncConsent:
+        return SyncConsent(self.prune, self.deletions, self.adopt, self.here, self.there, self.newer)
+
+
+def list_remotes(session: Session) -> Mapping[str, SyncRemote]:
+    """The pairings of the project's file, by name."""
+    manifest = current.project(session).manifest
+    return read_remotes(manifest, manifest.services[0])
+
+
+@contextmanager
+def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
+    """The pairing of that name, or the only one, with its other store open.
+
+    Raises:
+        AccessDeniedError: the project is not allowed: its file would decide where this user's secrets go.
+        ArgumentValueError: the pairing is one of a service with itself.
+    """
+    pairing = select_remote(list_remotes(session), name)
+    Trust().require(current.project(session), "its secrets cannot be synced with a remote")
+    session.purpose = f"sync {pairing.name}"
+    other = session.open_store(pairing.store)
+    try:
+        if pairing.store in (session.settings.store, session.store) and pairing.here == pairing.there:
+            raise ArgumentValueError(
+                f"sync.{pairing.name} would sync a service with itself",
+                hint="set a different `store` or `service` for this remote",
+            )
+        manifest = current.project(session).manifest
+        labels = {each.entry: name for name, each in manifest.declarations.items() if each.foreign_entry is None}
+        project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
+        is_team = pairing.store == "team" and manifest.reads_team
+        copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
+        syncs = Syncer(session.operations, other, pairing, int(time.time()), project, copies)
+        try:
+            yield syncs
+        finally:
+            syncs.close()
+    finally:
+        other.close()
+
+
+def build_plan_table(plan: ChangePlan, failed: Mapping[str, FactoryWagerError]) -> Table | None:
+    """The changes of a plan, planned or made, without the entries that are in step."""
+    rows = [
+        (plan.label(change.name), describe_change(plan, change), _explain_skip(change, failed) or "-")
+        for change in _visible_changes(plan)
+    ]
+    return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows) if rows else None
+
+
+def describe_change(plan: ChangePlan, change: EntryChange) -> str:
+    """The change of an entry, for people."""
+    return change.action.value if change.renamed is None else f"rename to {plan.label(change.renamed)}"
+
+
+def build_plan_document(
+    session: Session,
+    syncs: Syncer,
+    plan: ChangePlan,
+    done: Collection[str] = (),
+    failed: Mapping[str, FactoryWagerError] | None = None,
+    consent: SyncConsent = DEFAULT_CONSENT,
+) -> SyncPlanned:
+    """A plan as JSON."""
+    shown = _visible_changes(plan)
+    return {
+        "pairing": syncs.pairing.name,
+        "store": session.store,
+        "other": syncs.pairing.store,
+        "in_step": len(plan.changes) - len(shown),
+        "changes": [
+            {
+                "name": change.name,
+                "action": change.action.value,
+                "held": _explain_skip(change, failed or {}),
+                "renamed": change.renamed,
+                "done": change.name in done,
+            }
+            for change in shown
+        ],
+        "allowed": cast("SyncAllowed", consent.as_json),
+        "seal": plan.seal,
+        "older": cast("Literal['here', 'there', 'both'] | None", plan.older),
+        "dry_run": session.dry_run,
+    }
+
+
+def list_notes(plan: ChangePlan) -> tuple[str, ...]:
+    """Lines about variables that are stored twice, and about a store that was restored from a copy."""
+    twins = tuple(
+        f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
+        f"right value in {variable}, delete {entry} (both with --service), then run `fw sync apply --prune`"
+        for entry, variable in plan.twins.items()
+    )
+    if plan.older is None:
+        return twins
+    who = {"here": "your store appears", "there": "the remote appears", "both": "both stores appear"}[plan.older]
+    return (
+        *twins,
+        f"{who} to have been restored from a backup; older values will not overwrite newer ones",
+    )
+
+
+def describe_other_profiles(session: Session, pairing: SyncRemote) -> list[str]:
+    """A line that names the project's other services in the user's store, because a sync covers one profile."""
+    project = current.project(session)
+    inventory = current.find_inventory(session) if set(project.profiles) - {"default"} else None
+    others = {
+        place.ref.service
+        for place in (inventory.places if inventory else ())
+        if place.ref and place.operations and place.operations.store is session.operations.store
+        if place.resolver.project.directory == project.directory and place.ref.service != pairing.here
+    }
+    return [f"to sync the secrets in {', '.join(sorted(others))} too, use --profile"] if others else []
+
+
+def needs_attention(plan: ChangePlan) -> bool:
+    """Whether something is left that only a person can decide."""
+    return any(change.held not in (None, PROTECTED) or change.action is SyncAction.CONFLICT for change in plan.changes)
+
+
+def _visible_changes(plan: ChangePlan) -> list[EntryChange]:
+    return [change for change in plan.changes if change.held is not None or change.action is not SyncAction.NONE]
+
+
+def _explain_skip(change: EntryChange, failed: Mapping[str, FactoryWagerError]) -> str | None:
+    if change.name in failed:
+        return failed[change.name].message
+    if change.action is SyncAction.CONFLICT and change.held is None:
+        return "changed on both sides; resolve with --here, --there or --newer"
+    return change.held

@@ -1,0 +1,70 @@
+"""The documents of the `sync` commands."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, TypedDict
+
+from ....cli.schemas import DryRun, Moment, Schema
+
+
+class SyncChange(TypedDict):
+    """The change of one entry, planned or made."""
+
+    name: str
+    action: Literal["none", "pull", "push", "delete-here", "delete-there", "conflict"]
+    held: Annotated[str | None, Schema(description="why the change was skipped")]
+    renamed: Annotated[str | None, Schema(description="for a deletion, the new name that now holds the value")]
+    done: bool
+
+
+class SyncAllowed(TypedDict):
+    """The options that the plan was made with."""
+
+    prune: bool
+    deletions: int | None
+    adopt: list[str]
+    here: list[str]
+    there: list[str]
+    newer: list[str]
+
+
+class SyncPlanned(TypedDict):
+    """A plan, without values, and without anything that would reveal one."""
+
+    pairing: str
+    store: str
+    other: str
+    in_step: Annotated[int, Schema(description="number of secrets that are already in sync")]
+    changes: list[SyncChange]
+    allowed: SyncAllowed
+    seal: Annotated[str, Schema(description="checksum of the plan; it changes whenever either side changes")]
+    older: Annotated[
+        Literal["here", "there", "both"] | None,
+        Schema(description="the side that appears to have been restored from an older backup"),
+    ]
+    dry_run: DryRun
+
+
+class SyncRun(TypedDict):
+    begun: Moment
+    entries: int
+    interrupted: bool
+
+
+class SyncStatus(TypedDict):
+    """A pairing and its runs."""
+
+    pairing: str
+    other: str
+    service: str
+    direction: Literal["both", "pull", "push"]
+    in_step: int
+    runs: Annotated[list[SyncRun], Schema(description="syncs that can be undone, oldest first")]
+
+
+class SyncUndone(TypedDict):
+    pairing: str
+    begun: Annotated[Moment, Schema(description="start time of the sync that was undone")]
+    restored: Annotated[list[str], Schema(description="secrets restored to their previous value")]
+    left: Annotated[list[str], Schema(description="secrets skipped because they changed after the sync")]
+    dry_run: DryRun

@@ -1,0 +1,64 @@
+"""List the project's remotes and when each was last synced.
+
+This command does not contact the remotes. Use `fw sync plan` to see pending changes.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import ProjectOptions
+from ....cli.results import Result, Table
+from ....cli.session import Session
+from ....cli.times import format_iso_seconds
+from ..syncer import Syncer
+from .common import list_remotes
+
+if TYPE_CHECKING:
+    from .documents import SyncStatus
+
+
+class Options(ProjectOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
+    found: list[SyncStatus] = []
+    for pairing in list_remotes(session).values():
+        syncs = Syncer(session.operations, session.operations, pairing, 0)
+        try:
+            runs, in_step = session.run(syncs.runs()), session.run(syncs.count_in_sync())
+        finally:
+            syncs.close()
+        found.append(
+            {
+                "pairing": pairing.name,
+                "other": pairing.store,
+                "service": pairing.there,
+                "direction": "both" if pairing.pulls and pairing.pushes else "pull" if pairing.pulls else "push",
+                "in_step": in_step,
+                "runs": [
+                    {
+                        "begun": format_iso_seconds(each.begun),
+                        "entries": len(each.items),
+                        "interrupted": each.unfinished,
+                    }
+                    for each in runs
+                ],
+            }
+        )
+    rows = [
+        (
+            each["pairing"],
+            each["other"],
+            each["service"],
+            str(each["in_step"]),
+            each["runs"][-1]["begun"] if each["runs"] else "-",
+        )
+        for each in found
+    ]
+    return Result(
+        lambda: found,
+        table=Table(("REMOTE", "STORE", "SERVICE", "IN SYNC", "LAST SYNC"), rows) if rows else None,
+        note=() if rows else "no remotes are declared in factorywager.toml",
+    )

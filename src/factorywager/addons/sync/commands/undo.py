@@ -1,0 +1,48 @@
+"""Undo the last `fw sync apply` on both sides.
+
+A sync can be undone for 30 days. Secrets that have changed since then are skipped.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, ProjectOptions, optional
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....cli.times import format_iso_seconds
+from ....model.plurals import format_count
+from .common import open_sync
+
+if TYPE_CHECKING:
+    from .documents import SyncUndone
+
+
+class Options(ProjectOptions, DryRunOptions):
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+
+
+def run(session: Session, options: Options) -> Result[SyncUndone]:
+    with open_sync(session, options.pairing) as syncs:
+        name = syncs.pairing.name
+        if options.dry_run:
+            latest = session.run(syncs.find_run_to_undo())
+            begun, names = format_iso_seconds(latest.begun), [syncs.label(item.name) for item in latest.items]
+            return Result(
+                lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
+                note=f"would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
+                f"{', '.join(names)}",
+            )
+        undone = session.run(syncs.undo())
+        begun = format_iso_seconds(undone.begun)
+        restored = [item.name for item, was in undone.entries if was]
+        left = [item.name for item, was in undone.entries if not was]
+        notes = [f"undid the sync from {begun}: restored {format_count(len(restored), 'secret')}"]
+        if left:
+            notes.append(f"skipped because they changed after the sync: {', '.join(map(syncs.label, left))}")
+        return Result(
+            lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
+            note=notes,
+            status=EXIT_NEEDS_ATTENTION if left else 0,
+        )

@@ -1,0 +1,88 @@
+"""Keep pulling changes from a remote until you press Ctrl-C.
+
+With `--push`, local changes are pushed too. Deletions and conflicts are handled as in `fw sync apply`. If the
+remote is unreachable, the command keeps retrying. With `--json`, it prints one line of JSON each time something
+changes.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from ....cli.options import ProjectOptions, flag, option, optional
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.times import parse_duration_option
+from ....errors import ArgumentValueError, StoreError
+from .common import build_plan_document, build_plan_table, describe_change, list_notes, open_sync
+
+if TYPE_CHECKING:
+    from .documents import SyncPlanned
+
+_DEBOUNCE: Final = 0.5  # seconds after a change here, in which more may come
+_RETRY_DELAY: Final = 5.0  # seconds, when the store here has gone away
+
+
+class Options(ProjectOptions):
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+    push: bool = flag("--push", help="also push local changes as soon as they happen")
+    every: int = option(
+        "--every", "DURATION", "how often to check the remote (default: 5m)", read=parse_duration_option, default=300
+    )
+
+
+def run(session: Session, options: Options) -> Result[SyncPlanned]:
+    changed = threading.Event()
+    with open_sync(session, options.pairing):
+        session.disable_prompts()  # what is wrong with the project's file is reported by now, and not tried again
+    if options.push:
+        threading.Thread(target=partial(_watch_local_changes, session, changed), daemon=True).start()
+    while True:
+        _sync_once(session, options)
+        if changed.wait(options.every * (0.8 + os.urandom(1)[0] / 640)):  # or a team's machines would ask all at once
+            threading.Event().wait(_DEBOUNCE)
+            changed.clear()
+
+
+def _watch_local_changes(session: Session, changed: threading.Event) -> None:
+    """On a thread: notice every change here, of a store that reports them."""
+    while True:
+        try:
+            watch = session.run(session.operations.watch(None))
+            while True:
+                session.run(watch.next())
+                changed.set()
+        except ArgumentValueError:
+            return
+        except StoreError:  # it has gone away, and may come back
+            threading.Event().wait(_RETRY_DELAY)
+            changed.set()  # whatever has happened meanwhile
+
+
+def _sync_once(session: Session, options: Options) -> None:
+    """Do once what can be done; each failure and each conflict is reported once."""
+    try:
+        with open_sync(session, options.pairing) as syncs:
+            syncs.pairing = syncs.pairing._replace(pushes=options.push and syncs.pairing.pushes)
+            outcome = session.run(syncs.apply())
+            done = {change.name for change in outcome.done}
+            if done and options.json:
+                from json import dumps
+
+                session.output.line(dumps(build_plan_document(session, syncs, outcome.plan, done, outcome.failed)))
+    except StoreError as error:
+        session.output.warning(f"{error}; will retry")
+        return
+    for line in list_notes(outcome.plan):
+        session.output.note(line)
+    for change in outcome.done:
+        session.output.note(f"{describe_change(outcome.plan, change)}: {outcome.plan.label(change.name)}")
+    left = build_plan_table(outcome.plan, outcome.failed)
+    for name, action, why in () if left is None else left.rows:
+        if name not in done and action == "conflict":
+            session.output.warning(f"{name}: {why}")
+    if outcome.failure is not None:
+        session.output.warning(f"{outcome.failure}; will retry")

@@ -1,0 +1,92 @@
+"""The journal record of a change, written first so that it can be undone, and the marker of a sync in progress."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from ...flow import Flow, Work
+from ...model.stored_format import StoredFormat
+from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
+from ...records.journal import Codec
+from ...records.reader import JournalKind
+from ...stores.vault.translate import FAILURES
+from ...system.files.private import create_private, discard
+from .merging import SyncedState
+
+if TYPE_CHECKING:
+    from ...records.journal import Journal
+    from ...records.reader import JournalReader
+
+
+class AppliedChange(NamedTuple):
+    """One entry that a run changes in one of the two stores.
+
+    Attributes:
+        pairing: the pairing's key.
+        there: whether it is the other store that is changed.
+        before, after: fingerprints of the value; ``None`` for no entry.
+        known: the base before.
+        key: the entry's name in the store that is changed, if it is spelled differently there.
+    """
+
+    pairing: str
+    name: str
+    there: bool
+    before: str | None
+    after: str | None
+    known: SyncedState | None
+    key: str | None = None
+
+
+def _encode(item: AppliedChange) -> dict[str, Any]:
+    return {field: each for field, each in item._asdict().items() if field != "key" or each is not None}
+
+
+def _decode(document: dict[str, Any]) -> AppliedChange:
+    known = document["known"]
+    return AppliedChange(**document | {"known": None if known is None else SyncedState(*known)})
+
+
+FORMAT: Final = StoredFormat("the sync history", 1)
+JOURNAL_KIND: Final = JournalKind("syncs", "sync", Codec(FORMAT, _encode, _decode))
+
+
+class SyncAttempt:
+    """Marks a sync as started, in a file beside the records, before it has read anything.
+
+    A process that is killed leaves the file. Without it, `Syncer.undo` would not know of a sync that changed nothing,
+    and would undo an earlier one than the user means.
+
+    Args:
+        records: the file is stored beside them; writing needs their lock.
+        prints: the records' fingerprints.
+        pairing: the remote's key.
+    """
+
+    def __init__(self, records: JournalReader[AppliedChange], prints: Fingerprints, pairing: str) -> None:
+        self._path = f"{records.directory}{os.sep}begun-{prints.of('attempt', pairing.encode())[:SHOWN_DIGITS]}"
+        self._deadline = records.terms().deadline
+
+    def begin(self, latest: Journal[AppliedChange] | None, now: int) -> Flow[None]:
+        """Note a run that begins, and the one before it."""
+        text = f"{now} {'' if latest is None else latest.identity}".encode()
+
+        def work() -> None:
+            discard(self._path)
+            create_private(self._path, text, FAILURES)
+
+        yield Work(work, self._deadline)
+
+    def end(self) -> None:
+        """Forget it: it has ended, or the user knows of it.  At once, so that a canceled task does so too."""
+        discard(self._path)
+
+    def find_aborted_start(self, latest: Journal[AppliedChange] | None) -> int | None:
+        """The beginning of a run that was interrupted before it changed anything, if there was one since ``latest``."""
+        try:
+            with open(self._path, encoding="ascii") as file:
+                begun, _, before = file.read().partition(" ")
+        except FileNotFoundError:
+            return None
+        return int(begun) if before == ("" if latest is None else latest.identity) else None

@@ -1,0 +1,92 @@
+"""`SyncRemote`: a ``[sync.NAME]`` table of the manifest, which pairs a local service with a remote one."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from ...errors import ArgumentValueError, NotFoundError
+from ...model.suggestions import suggest_name
+from ...project.manifest.compiled import Manifest
+
+_HINT: Final = 'add a [sync.NAME] table, for example with store = "openbao://HOST/MOUNT"'
+
+
+class SyncRemote(NamedTuple):
+    """A remote: the two services that are kept in sync, and how.
+
+    Attributes:
+        identity: the same for all users of the project's file; it marks the entries that the pairing maintains.
+        store: the other store, as ``--store`` names it.
+        here, there: the services.
+        prefix: the beginning of each name there.
+        pulls, pushes: which way changes go.
+        deletes: whether deletions are carried over without being asked for.
+    """
+
+    name: str
+    identity: str
+    store: str
+    here: str
+    there: str
+    prefix: str = ""
+    pulls: bool = True
+    pushes: bool = True
+    deletes: bool = False
+
+    @property
+    def key(self) -> str:
+        """The name of its records, which each profile has for itself, as it has other entries."""
+        return f"{self.identity}/{self.here}"
+
+
+def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
+    """The pairings of a project, by name.
+
+    Args:
+        service: where the entries are in the store in use.
+
+    Raises:
+        ArgumentValueError: two of them have an entry in common: each would undo the other's changes.
+    """
+    found: dict[str, SyncRemote] = {}
+    for name, said in manifest.sync.items():
+        direction = said.get("direction", "both")
+        new = SyncRemote(
+            name,
+            f"{manifest.project}/{name}",
+            said["store"],
+            service,
+            said.get("service", service),
+            said.get("prefix", ""),
+            pulls=direction != "push",
+            pushes=direction != "pull",
+            deletes=said.get("delete") == "both",
+        )
+        for other in found.values():
+            near = new.prefix.startswith(other.prefix) or other.prefix.startswith(new.prefix)
+            if near and (new.store, new.there) == (other.store, other.there):
+                raise ArgumentValueError(
+                    f"sync.{other.name} and sync.{name} cover the same secrets",
+                    hint="give each remote its own `service` or `prefix`, or remove one",
+                )
+        found[name] = new
+    return found
+
+
+def select_remote(found: Mapping[str, SyncRemote], name: str | None) -> SyncRemote:
+    """The one of that name; without a name, the only one.
+
+    Raises:
+        NotFoundError: there is none.
+        ArgumentValueError: there are several.
+    """
+    if name is None and len(found) > 1:
+        raise ArgumentValueError("the project has more than one remote", hint=f"specify one of: {', '.join(found)}")
+    if not found:
+        raise NotFoundError("no remotes are declared in factorywager.toml", hint=_HINT)
+    if name is not None and name not in found:
+        near = suggest_name(name, found)
+        hint = f"did you mean `{near}`?" if near else f"specify one of: {', '.join(found)}"
+        raise NotFoundError("no remote with that name in factorywager.toml", hint=hint)
+    return found[name or next(iter(found))]

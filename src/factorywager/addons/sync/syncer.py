@@ -1,0 +1,443 @@
+"""`Syncer`: plan, apply and undo the changes that bring two stores in sync, one process at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+from json import dumps
+from typing import Final, NamedTuple
+
+from ...errors import ConflictError, FactoryWagerError, NotFoundError, StoreError
+from ...flow import Flow
+from ...model import Ref
+from ...model.ref import SYNCS
+from ...operations import Operations
+from ...project.known_copies import forget_copy
+from ...project.team_copies import EntryPair, TeamCopies
+from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
+from ...records.journal import Journal, Stage
+from ...records.reader import JournalReader, open_persistent_journals
+from ..rotation.record import JOURNAL_KIND as ROTATIONS
+from .base import SyncBase, check_format
+from .execution import ChangePlan, PlanExecutor, SyncOutcome, find_rejected, make_synced_state
+from .history import NO_COMMON_STATE, SyncHistory
+from .merging import (
+    EntryChange,
+    SyncAction,
+    SyncConsent,
+    SyncedState,
+    detect_renames,
+    hold_back,
+    merge,
+    resolve_conflicts,
+)
+from .record import JOURNAL_KIND, AppliedChange, SyncAttempt
+from .remote import SyncRemote
+from .side import ABSENT, SideState, SyncSide
+from .spellings import MatchedSpellings, ProjectNames, hold_twins, pair_spellings, translate_consent
+from .undo import restore_entries
+
+_NONE: Final = SyncConsent()
+
+# Stores without a mark that are restored as a whole, and whose revisions tell each write from every other.
+_RESTORABLE_STORES: Final = frozenset({"openbao", "team"})
+
+
+class UndoneSync(NamedTuple):
+    """A run that was undone.
+
+    Attributes:
+        begun: seconds since 1970.
+        entries: its changes, and for each whether the entry has its former value again.
+    """
+
+    begun: int
+    entries: Sequence[tuple[AppliedChange, bool]]
+
+
+class _Comparison(NamedTuple):
+    """The states of both sides, and the one that they have in common.
+
+    Attributes:
+        known: the entries in step at the latest moment that both sides have seen.
+        older: see `ChangePlan`.
+    """
+
+    here: Mapping[str, SideState]
+    there: Mapping[str, SideState]
+    known: Mapping[str, SyncedState]
+    older: str | None
+    course: SyncHistory
+
+
+class Syncer:
+    """Syncs the selected store with one remote.
+
+    Args:
+        operations: the store in use.
+        other: the pairing's other store.
+        now: seconds since 1970.
+        project: its declared names; without a project, only equal names are the same entry.
+        copies: if the other store is the project's team file; they know what was equal between two runs.
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        other: Operations,
+        pairing: SyncRemote,
+        now: int,
+        project: ProjectNames | None = None,
+        copies: TeamCopies | None = None,
+    ) -> None:
+        self._copies = copies
+        self.pairing = pairing
+        self._project = project
+        self._spellings = MatchedSpellings({}, {}, {}, {}, {})  # of the latest look
+        self._operations = operations
+        self._other = other
+        self._now = now
+        self._records: JournalReader[AppliedChange] | None = None
+
+    # --- looking: nothing is written --------------------------------------------------------------
+
+    def plan(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
+        """The changes that a run would make; values are read only where something has changed."""
+        records = yield from self._open_reader()
+        prints = (yield from records.fingerprints()) or Fingerprints()
+        plan, _ = yield from self._plan(prints, SyncBase(records, self.pairing.key), consent)
+        return plan
+
+    def check_writable(self, plan: ChangePlan) -> Flow[dict[str, FactoryWagerError]]:
+        """The changes of a plan that would fail because of a store's limits, by name."""
+        return find_rejected(plan, *self._spell_sides(Fingerprints()))
+
+    def plan_for_saving(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
+        """A plan whose seal `apply` knows again: the records get their key, if there is none yet."""
+        ledger = yield from (yield from self._open_reader()).open_writer()
+        try:
+            yield from ledger.ensure_vault()
+        finally:
+            ledger.close()
+        return (yield from self.plan(consent))
+
+    def runs(self) -> Flow[list[Journal[AppliedChange]]]:
+        """The runs that can be undone, the earliest first."""
+        journals = yield from (yield from self._open_reader()).journals()
+        return [journal for journal in journals if journal.items[0].pairing == self.pairing.key]
+
+    def count_in_sync(self) -> Flow[int]:
+        """The number of entries that were in step at the last look."""
+        return len((yield from SyncBase((yield from self._open_reader()), self.pairing.key).read()))
+
+    # --- changing ---------------------------------------------------------------------------------
+
+    def apply(
+        self,
+        consent: SyncConsent = _NONE,
+        seal: str | None = None,
+        agree: Callable[[ChangePlan], None] = lambda plan: None,
+    ) -> Flow[SyncOutcome]:
+        """Make a plan, and carry it out.
+
+        Args:
+            seal: of the plan that the user has seen; any other is refused.
+            agree: gets the plan before anything is done, and raises an error to end the run.
+
+        Raises:
+            ConflictError: something has changed since that plan was made; or undoing was interrupted.
+            StoreError: one of the stores cannot report its entries.
+        """
+        ledger = yield from (yield from self._open_reader()).open_writer()
+        attempt = None
+        try:
+            yield from ledger.ensure_vault()
+            journals = yield from ledger.drop_expired(self._now)
+            attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
+            yield from attempt.begin(self._latest(journals), self._now)
+            for journal in journals:
+                if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
+                    raise ConflictError(
+                        "the last `fw sync undo` was interrupted", hint="run `fw sync undo` again to finish it"
+                    )
+                if journal.unfinished:  # what it did not do is planned again
+                    yield from ledger.reach(journal, Stage.DONE)
+            base = SyncBase(ledger.records, self.pairing.key)
+            plan, look = yield from self._plan(ledger.fingerprints, base, consent)
+            if seal is not None and seal != plan.seal:
+                raise ConflictError(
+                    "the plan is out of date: secrets have changed since it was created",
+                    hint="run `fw sync plan` to review the current changes",
+                )
+            agree(plan)
+            yield from self._begin(base, plan, look)
+            here, there = self._spell_sides(ledger.fingerprints)
+            execution = PlanExecutor(self._operations, self.pairing, here, there, ledger, base)
+            outcome = yield from execution.run(plan, self._now)
+            if outcome.failure is None:
+                yield from _end(look.course)
+            if self._copies is not None:
+                equal = [each.name for each in plan.changes if each.action is SyncAction.NONE and each.held is None]
+                pairs = self._list_pairs([*equal, *(each.name for each in outcome.done)], here, there)
+                yield from self._copies.record_copies(pairs)
+            return outcome
+        finally:
+            if attempt is not None:
+                attempt.end()
+            ledger.close()
+
+    def undo(self) -> Flow[UndoneSync]:
+        """Undo the latest run: every entry that it has changed gets its former value, unless it was changed since.
+
+        Raises:
+            NotFoundError: there is no such run; or it was interrupted before it changed anything, and the next call
+                undoes the one before.
+            AccessDeniedError, …: an entry cannot have its former value; the others have theirs.
+        """
+        ledger = yield from (yield from self._open_reader()).open_writer()
+        try:
+            latest = self._latest((yield from ledger.journals()))
+            attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
+            vain = attempt.find_aborted_start(latest)
+            attempt.end()
+            _require_undoable(latest, vain)
+            assert latest is not None
+            journal = yield from ledger.reach(latest, Stage.UNDOING)
+            base = SyncBase(ledger.records, self.pairing.key)
+            sides = self._sides(ledger.fingerprints)
+            look = yield from self._compare(base, *sides, journal.items)
+            yield from _record_run_start(base, look, {item.name for item in journal.items})
+            for item in journal.items if sides[1].store == "team" else ():  # going back is no change of one side
+                forget_copy(sides[0].store, sides[0].ref(item.name))
+            outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
+            if failure is not None:  # the run can be undone again, and keeps no other from beginning
+                yield from ledger.reach(journal, Stage.DONE)
+                raise failure
+            yield from _end(look.course)
+            yield from ledger.drop(journal)
+            return UndoneSync(journal.begun, outcomes)
+        finally:
+            ledger.close()
+
+    def find_run_to_undo(self) -> Flow[Journal[AppliedChange]]:
+        """The run that `undo` would undo; raises the same errors, and writes nothing."""
+        records = yield from self._open_reader()
+        prints = yield from records.fingerprints()
+        latest = self._latest((yield from records.journals()))
+        vain = None if prints is None else SyncAttempt(records, prints, self.pairing.key).find_aborted_start(latest)
+        return _require_undoable(latest, vain)
+
+    def label(self, name: str) -> str:
+        """What the user calls an entry: in a project, its variable."""
+        labels = {} if self._project is None else self._project.labels
+        return name if name in self._spellings.twins else self._spellings.labels.get(name) or labels.get(name, name)
+
+    def close(self) -> None:
+        """Close the records; the caller closes the stores."""
+        if self._records is not None:
+            self._records.close()
+        self._records = None
+
+    # --- planning ---------------------------------------------------------------------------------
+
+    def _compare(
+        self, base: SyncBase, here: SyncSide, there: SyncSide, undone: Sequence[AppliedChange] = ()
+    ) -> Flow[_Comparison]:
+        """Read both sides, which get their keys here: for the changes in ``undone``, those that were written."""
+        known: Mapping[str, SyncedState] = yield from base.read()
+        if self._project is not None:
+            names = (yield from here.list_names()), (yield from there.list_names())
+            self._spellings = pair_spellings(self._project, *names, known)
+            known = self._spellings.known
+        for side, keys in ((here, self._spellings.here), (there, self._spellings.there)):
+            side.assign_keys(keys)
+            side.assign_keys({item.name: item.key or item.name for item in undone if item.there == (side is there)})
+        held_here = yield from here.states(
+            {name: SideState(each.here, each.fingerprint) for name, each in known.items()}
+        )
+        held_there = yield from there.states(
+            {name: SideState(each.there, each.fingerprint) for name, each in known.items()}
+        )
+        course = SyncHistory(base.records, self.pairing.key, here, there)
+        yield from course.read()
+        older: str | None = None
+        if (yield from self._is_elsewhere(base, known, held_there)):
+            known = {}
+        else:
+            known, older = yield from course.common(known, held_here, held_there)
+        return _Comparison(held_here, held_there, known, older, course)
+
+    def _plan(self, prints: Fingerprints, base: SyncBase, consent: SyncConsent) -> Flow[tuple[ChangePlan, _Comparison]]:
+        here, there = self._sides(prints)
+        look = yield from self._compare(base, here, there)
+        held_here, held_there, known, older, course = look
+        compared = known
+        if there.store in _RESTORABLE_STORES and (yield from course.was_rolled_back(known, held_there)):
+            older = "there" if older is None else "both"
+            compared = {**known} | {
+                name: NO_COMMON_STATE
+                for name, each in known.items()
+                if held_there.get(name, ABSENT).fingerprint != each.fingerprint
+            }
+        if older is None:
+            known = compared = {**known} | (yield from self._find_equal_since(look, here, there))
+            look = look._replace(known=known)
+        found = merge(held_here, held_there, compared)
+        seal = prints.of("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
+        consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
+        times = (
+            ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
+        )
+        changes = detect_renames(resolve_conflicts(found, consent, *times))
+        there_already = [
+            each.name for each in changes if each.action.changes_remote and each.there.revision is not None
+        ]
+        strangers = yield from there.find_foreign(there_already, self.pairing.identity)
+        rotating = {here.get_name(key) for key in (yield from self._find_rotating())}
+        changes = hold_twins(changes, self._spellings.twins)
+        changes = hold_back(changes, self.pairing, consent, strangers, rotating, len(known))
+        for side in (here, there):
+            for deletes in (False, True):
+                changes = yield from _hold_forbidden(changes, side, goes_there=side is there, deletes=deletes)
+        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
+
+    def _find_equal_since(self, look: _Comparison, here: SyncSide, there: SyncSide) -> Flow[dict[str, SyncedState]]:
+        """The common state of entries that `run` takes for unchanged on one side: a rotation may have updated both."""
+        if self._copies is None:
+            return {}
+        names = [
+            name
+            for name in {*look.known, *(look.here.keys() & look.there.keys())}
+            if look.here.get(name, ABSENT).fingerprint != look.there.get(name, ABSENT).fingerprint
+            and look.known.get(name) != NO_COMMON_STATE
+        ]
+        pairs, found = self._list_pairs(names, here, there), {}
+        for pair, changed in (yield from self._copies.find_changes(pairs)).items():
+            name = pairs[pair]
+            revision, fingerprint, _ = (look.here if changed == "team" else look.there).get(name, ABSENT)
+            if fingerprint and revision and changed in ("own", "team"):
+                found[name] = SyncedState(fingerprint, *((revision, "") if changed == "team" else ("", revision)))
+        return found
+
+    def _list_pairs(self, names: Iterable[str], here: SyncSide, there: SyncSide) -> dict[EntryPair, str]:
+        """The names whose two entries are also those that `run` compares."""
+        found = {self._copies.find_pair(here.ref(name), in_team=False): name for name in names} if self._copies else {}
+        return {pair: name for pair, name in found.items() if pair is not None and pair.team == there.ref(name)}
+
+    def _is_elsewhere(
+        self, base: SyncBase, known: Mapping[str, SyncedState], held: Mapping[str, SideState]
+    ) -> Flow[bool]:
+        """Whether the other store is not the same as before, so that nothing follows from entries that it lacks."""
+        if any(name in held and held[name].revision == each.there for name, each in known.items()):
+            return False  # the same place, though it may be called otherwise now
+        return (yield from base.place()) not in (None, (yield from self._place()))
+
+    def _place(self) -> Flow[str]:
+        return self._sides(Fingerprints())[1].place()
+
+    def _find_rotating(self) -> Flow[set[str]]:
+        """The entries here whose rotation is under way: their value may not be valid yet."""
+        records = yield from open_persistent_journals(self._operations, ROTATIONS)
+        try:
+            journals = yield from records.journals()
+        finally:
+            records.close()
+        rotated = [journal.items[0] for journal in journals if journal.unfinished]
+        return {name for each in rotated if each.service == self.pairing.here for name in each.names}
+
+    # --- applying ---------------------------------------------------------------------------------
+
+    def _begin(self, base: SyncBase, plan: ChangePlan, look: _Comparison) -> Flow[None]:
+        """Remember the state that the plan was made from, and the entries that are in step already: both sides got the
+        same value, or a killed run has brought it."""
+        now = {
+            change.name: make_synced_state(change.here, change.there)
+            for change in plan.changes
+            if change.action is SyncAction.NONE and change.held is None
+        }
+        changed = {name: each for name, each in now.items() if each != look.known.get(name)}
+        yield from _record_run_start(
+            base, look, {*changed, *(change.name for change in plan.changes if change.will_apply)}
+        )
+        yield from base.write_many(changed)
+        place = yield from self._place()
+        if place != (yield from base.place()):
+            yield from base.set_place(place)
+
+    # --- within -----------------------------------------------------------------------------------
+
+    def _sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
+        pairing = self.pairing
+        # a copy of the records has the same name for it, and other records have another
+        marked = Ref(SYNCS, f"{pairing.key}/{prints.of('mark', pairing.key.encode())[:SHOWN_DIGITS]}")
+        return (
+            SyncSide(self._operations, pairing.here, prints, marked=marked),
+            SyncSide(self._other, pairing.there, prints, pairing.prefix, marked if pairing.pushes else None),
+        )
+
+    def _spell_sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
+        """The sides, with the keys that the latest plan was made for."""
+        here, there = self._sides(prints)
+        here.assign_keys(self._spellings.here)
+        there.assign_keys(self._spellings.there)
+        return here, there
+
+    def _latest(self, journals: Sequence[Journal[AppliedChange]]) -> Journal[AppliedChange] | None:
+        return next((each for each in reversed(journals) if each.items[0].pairing == self.pairing.key), None)
+
+    def _open_reader(self) -> Flow[JournalReader[AppliedChange]]:
+        if self._records is None:
+            self._records = yield from open_persistent_journals(self._operations, JOURNAL_KIND)
+            try:
+                yield from check_format(self._records)
+            except BaseException:
+                self.close()
+                raise
+        return self._records
+
+
+def _require_undoable(latest: Journal[AppliedChange] | None, vain: int | None) -> Journal[AppliedChange]:
+    """The latest run, unless a later one began in vain."""
+    if latest is None:
+        raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
+    if vain is not None:
+        raise NotFoundError(
+            f"nothing to undo: the sync from {_format_time(vain)} was interrupted before it changed anything",
+            hint=f"run `fw sync undo` again to undo the earlier sync from {_format_time(latest.begun)}",
+        )
+    return latest
+
+
+def _format_time(seconds: int) -> str:
+    return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
+
+
+def _record_run_start(base: SyncBase, look: _Comparison, names: Collection[str]) -> Flow[None]:
+    """Begin a run, which may change these entries, from what both sides have in common."""
+    known = yield from base.read()
+    former = {name: look.known.get(name) for name in {*known, *look.known} if known.get(name) != look.known.get(name)}
+    if former or names or (known and not look.course.is_marked):
+        yield from base.write_many(former)
+        yield from look.course.begin(look.known, names)
+        yield from look.course.mark()
+
+
+def _end(course: SyncHistory) -> Flow[None]:
+    """Mark both sides as having seen a whole run; what it has done stays if that fails."""
+    with suppress(StoreError):
+        yield from course.end()
+
+
+def _hold_forbidden(
+    changes: list[EntryChange], side: SyncSide, *, goes_there: bool, deletes: bool
+) -> Flow[list[EntryChange]]:
+    """The same; changes that the side's store would refuse are held back."""
+    names = [
+        change.name
+        for change in changes
+        if change.will_apply and (change.action.changes_remote, change.action.deletes) == (goes_there, deletes)
+    ]
+    refused = yield from side.refused(names, deletes=deletes)
+    why = f"no permission to {'delete' if deletes else 'write'} it {'on the remote' if goes_there else 'in your store'}"
+    return [change._replace(held=why) if change.name in refused else change for change in changes]

@@ -1,0 +1,88 @@
+"""Undo a sync: restore the previous values of the entries that it changed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError, FactoryWagerError
+from .side import ABSENT, PER_ENTRY_ERRORS, SideState, SyncSide
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...model import Secret
+    from ...records.journal import Journal
+    from ...records.writer import JournalWriter
+    from .base import SyncBase
+    from .record import AppliedChange
+
+
+def restore_entries(
+    ledger: JournalWriter[AppliedChange],
+    journal: Journal[AppliedChange],
+    base: SyncBase,
+    sides: Sequence[SyncSide],
+    held: Sequence[Mapping[str, SideState]],
+) -> Flow[tuple[list[tuple[AppliedChange, bool]], FactoryWagerError | None]]:
+    """Restore every entry that was not changed since the run.
+
+    Args:
+        sides, held: here and there, and the current states of their entries.
+
+    Returns:
+        Whether each entry has its previous value again; and the first error of those that could not be written.
+    """
+    states = [held[item.there].get(item.name, ABSENT) for item in journal.items]
+    due = {
+        number: now
+        for number, (item, now) in enumerate(zip(journal.items, states, strict=True))
+        if now.fingerprint == item.after != item.before and not now.unreadable
+    }
+    written: dict[str, SideState | FactoryWagerError] = {}
+    for there, side in enumerate(sides):
+        if (yield from side.is_one_file()):
+            own = {number: now for number, now in due.items() if journal.items[number].there == there}
+            written |= yield from _restore_together(ledger, journal, side, own)
+    yield from base.write_many(
+        {one.name: one.known for one in journal.items if isinstance(written.get(one.name), SideState)}
+    )
+    outcomes = []
+    failure: FactoryWagerError | None = None
+    for number, (item, now) in enumerate(zip(journal.items, states, strict=True)):
+        restored = now.fingerprint == item.before and not now.unreadable
+        if number in due:
+            ended = written.get(item.name)
+            if ended is None:
+                former = yield from ledger.read_saved(journal, str(number))
+                try:
+                    ended = yield from sides[item.there].change(item.name, former, now)
+                except PER_ENTRY_ERRORS as error:
+                    ended = error
+            restored = isinstance(ended, SideState)
+            if not isinstance(ended, SideState | ConflictError):  # a conflict: it was changed since the look
+                failure = failure or ended
+                continue
+        if restored and item.name not in written:
+            yield from base.write(item.name, item.known)
+        outcomes.append((item, restored))
+    return outcomes, failure
+
+
+def _restore_together(
+    ledger: JournalWriter[AppliedChange],
+    journal: Journal[AppliedChange],
+    side: SyncSide,
+    states: Mapping[int, SideState],
+) -> Flow[dict[str, SideState | FactoryWagerError]]:
+    """Restore the items with these numbers: first those that had a value, then those that had none."""
+    writes: dict[str, tuple[Secret | None, SideState]] = {}
+    deletions: dict[str, tuple[Secret | None, SideState]] = {}
+    try:
+        for number, now in states.items():
+            former = yield from ledger.read_saved(journal, str(number))
+            (deletions if former is None else writes)[journal.items[number].name] = former, now
+        return (yield from side.change_many(writes)) | (yield from side.change_many(deletions))
+    finally:
+        for value, _ in writes.values():
+            if value is not None:
+                value.wipe()

@@ -1,0 +1,163 @@
+"""`ACTIONS`: the `fw` command behind each key.
+
+The terminal UI runs exactly these commands, so it can do nothing that the command line cannot.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+
+from ...model import Ref
+from ..diagnostics.attention import AttentionItem, AttentionReason
+
+if TYPE_CHECKING:
+    from ...cli.options import CommonOptions
+    from ..diagnostics.overview.overview import Overview
+
+RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
+"""How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
+
+_COMMAND: Final = re.compile(r"`fw ([^`]+)`")
+_FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `Gathering` ends a reason
+_INTERACTIVE_COMMANDS: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
+
+
+class KeyAction(NamedTuple):
+    """A key and the command that it runs.
+
+    Attributes:
+        label: for the key bar.
+        explanation: for the help, and as the confirmation question.
+        words: builds the command line, without the program's name; returns ``None`` if it does not apply.
+        way: how the command is confirmed and run; see `RunMode`.
+        of_entry: whether an entry must be selected.
+    """
+
+    key: str
+    label: str
+    explanation: str
+    words: Callable[[ActionContext], str | None]
+    way: RunMode = "asks"
+    of_entry: bool = True
+
+
+class ActionContext(NamedTuple):
+    """The overview, options and selected entry from which an action builds its command.
+
+    Attributes:
+        given: options of `fw ui` that its commands need too: ``--store vault``.
+        has_named_service: whether the user has named a service for `fw ui`; then each command names one.
+        ref: the selected entry.
+    """
+
+    overview: Overview
+    given: Sequence[str] = ()
+    has_named_service: bool = False
+    ref: Ref | None = None
+
+    def format_entry_command(self, command: str, *options: str) -> str | None:
+        """A command about the selected entry, in its own store; ``None`` if no command reaches it there."""
+        ref = self.ref or Ref("", "")
+        origin = self.overview.origins.get(ref)
+        if origin is not None and origin.store is None:
+            is_read = command == "get" and origin.is_used
+            return self.format_command(command, self.overview.get_name(ref), *options) if is_read else None
+        words, given = [command], self.given if origin is None else [f"--store {origin.store}"]
+        name = shlex.quote(self.overview.get_argument(ref))
+        if self.has_named_service or ref.service not in self.overview.services[:1]:
+            words.append(f"--service {shlex.quote(ref.service)}")
+            name = shlex.quote(ref.name)
+        else:  # a service names the profile itself
+            words += [each for each in self.given if "--profile=" in each]
+        words += [*(each for each in given if "--profile=" not in each), *options]
+        if ref.name.startswith("-"):
+            return " ".join([*words, "--", name])
+        return " ".join([command, name, *words[1:]])
+
+    def format_command(self, *words: str) -> str:
+        """A command about no entry."""
+        return " ".join([*words, *self.given])
+
+
+def list_forwarded_options(options: CommonOptions) -> list[str]:
+    """The options of `fw ui` that its commands need too."""
+    return [shlex.quote(word) for word in options.to_arguments(("store", "profile"))]
+
+
+def suggest_fix(selection: ActionContext) -> str | None:
+    """The command that a reason for a look at the entry names, or else suggests."""
+    reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
+    for needy in reasons:
+        if (named := split_fix(needy)[1]) is not None:
+            return named if " --store " in named else selection.format_command(named)
+    if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
+        return None
+    return selection.format_entry_command("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
+
+
+def split_fix(needy: AttentionItem) -> tuple[str, str | None]:
+    """The reason, and the command that it suggests; none for a difference, where the user has to choose a side."""
+    found = None if needy.why is AttentionReason.DIFFERS else _FIX.fullmatch(needy.detail)
+    return (needy.detail, None) if found is None else (found[1], found[2])
+
+
+def find_suggested_command(text: str) -> str | None:
+    """The words of the first command that a sentence names."""
+    found = _COMMAND.search(text)
+    return None if found is None else found[1]
+
+
+def is_interactive(words: str) -> bool:
+    """Whether a command asks its questions at a terminal."""
+    return words.startswith(_INTERACTIVE_COMMANDS)
+
+
+def _suggest_rule_command(selection: ActionContext) -> str | None:
+    for needy in selection.overview.needing_attention:
+        if needy.ref == selection.ref and needy.why is AttentionReason.REFUSED:
+            return split_fix(needy)[1]
+    variable = selection.overview.variables.get(selection.ref or Ref("", ""))
+    return None if variable is None else f"rule add {variable}"
+
+
+# No key here moves in k9s, lazygit or vim's lists (h, j, k, l, g, G, n, N), or answers a question (y, n, o).
+ACTIONS: Final = (
+    KeyAction("f", "fix", "run the suggested fix", suggest_fix),
+    KeyAction(
+        "c", "copy", "copy the value to the clipboard", lambda on: on.format_entry_command("get", "--copy"), "at once"
+    ),
+    KeyAction("v", "view", "show the value for 10 seconds", lambda on: on.format_entry_command("get"), "at once"),
+    KeyAction("s", "set", "enter a new value", lambda on: on.format_entry_command("set")),
+    KeyAction("r", "rotate", "rotate the secret", lambda on: on.format_entry_command("rotate")),
+    KeyAction("d", "delete", "delete the secret", lambda on: on.format_entry_command("delete")),
+    KeyAction("+", "add", "add a secret", lambda on: on.format_command("set"), "completed", False),
+    KeyAction("m", "rename", "rename the secret", lambda on: on.format_entry_command("rename"), "completed"),
+    KeyAction("z", "restore", "restore the previous version", lambda on: on.format_entry_command("restore")),
+    KeyAction(
+        "R", "random", "replace the value with a random one", lambda on: on.format_entry_command("set", "--generate")
+    ),
+    KeyAction("a", "allow", "allow a request through the broker", _suggest_rule_command, "terminal"),
+    KeyAction("C", "check", "check the project's variables", lambda on: on.format_command("check"), "asks", False),
+    KeyAction(
+        "S",
+        "scan",
+        "scan this directory for plaintext copies",
+        lambda on: on.format_command("scan . --json"),
+        "asks",
+        False,
+    ),
+    KeyAction(
+        "P",
+        "checkup",
+        "find this computer's plaintext credentials",
+        lambda on: on.format_command("checkup"),
+        "asks",
+        False,
+    ),
+    KeyAction(
+        "x", "doctor", "diagnose problems with your setup", lambda on: on.format_command("doctor"), "asks", False
+    ),
+)

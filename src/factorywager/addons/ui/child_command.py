@@ -1,0 +1,144 @@
+"""Runs an `fw` command as a child process whose output the terminal UI shows."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import shlex
+import signal
+import sys
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Final
+
+from ...model.settings import INTERACTIVE
+from ...system.processes import IMPORT_PATH, Command
+from ...system.start import StartedProcess, start
+
+_CHUNK: Final = 1 << 16
+_MAX_OUTPUT_BYTES: Final = 1 << 24  # bytes of standard output that are kept
+_CLEAR_LINE: Final = "\x1b[K"  # begins a line of progress
+_BOOTSTRAP_CODE: Final = (
+    "import sys; sys.path.insert(0, sys.argv.pop(1)); from factorywager.cli.main import program; program()"
+)
+_SEQUENCE: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+
+
+def build_fw_argv(words: str) -> list[str]:
+    """The argv of a command of this program."""
+    return [sys.executable, "-P", "-c", _BOOTSTRAP_CODE, IMPORT_PATH, *shlex.split(words)]
+
+
+class ChildCommand:
+    """An `fw` command in a child process, which can be stopped.
+
+    Args:
+        words: the command line, without the program's name.
+        say: called with each line of standard error, and whether the next one replaces it.
+
+    Attributes:
+        out: its standard output so far.
+    """
+
+    def __init__(
+        self, words: str, say: Callable[[str, bool], None], environment: Mapping[str, str] = os.environ
+    ) -> None:
+        self.out = bytearray()
+        self._words = words
+        self._on_line = say
+        self._environment = {**environment, INTERACTIVE.variable: "0", "NO_COLOR": "1", "TERM": "xterm"}
+        self._process: StartedProcess | None = None
+
+    async def run(self, value: bytes = b"") -> int:
+        """Run it to its end; returns its exit status.
+
+        Args:
+            value: what it reads from standard input.
+
+        Raises:
+            PlatformError: it cannot be started.
+        """
+        heard, terminal = _open_pty()
+        given, giving = os.pipe()
+        reading, out = os.pipe()
+        try:
+            self._process = start(Command(build_fw_argv(self._words), self._environment), given, out, terminal)
+        finally:
+            for descriptor in (terminal, given, out):
+                os.close(descriptor)
+        ends = asyncio.gather(
+            asyncio.to_thread(_write_stdin, giving, value),
+            self._read_stdout(reading),
+            self._read_stderr(heard),
+            return_exceptions=True,
+        )
+        status = await asyncio.to_thread(self._process.wait)
+        await ends
+        return status
+
+    def stop(self) -> None:
+        """Ask it to end, as Ctrl-C does."""
+        if self._process is not None and self._process.poll() is None:
+            self._process.send_signal(signal.SIGTERM if os.name == "nt" else signal.SIGINT)
+
+    async def _read_stdout(self, descriptor: int) -> None:
+        """Keep what it writes to standard output."""
+        try:
+            while chunk := await asyncio.to_thread(_read, descriptor):
+                if len(self.out) < _MAX_OUTPUT_BYTES:
+                    self.out += chunk
+        finally:
+            os.close(descriptor)
+
+    async def _read_stderr(self, descriptor: int) -> None:
+        """Pass on what it writes to standard error."""
+        text = ""
+        try:
+            while chunk := await asyncio.to_thread(_read, descriptor):
+                text += chunk.decode("utf-8", "replace").replace("\r\n", "\n")
+                *lines, text = text.split("\n")
+                for line in lines:
+                    self._on_line(_strip_escapes(line), False)
+                if text.startswith(f"\r{_CLEAR_LINE}"):
+                    self._on_line(_strip_escapes(text), True)
+                    text = text[text.rfind("\r") :]
+        finally:
+            os.close(descriptor)
+        if _strip_escapes(text):
+            self._on_line(_strip_escapes(text), False)
+
+
+def _open_pty() -> tuple[int, int]:
+    """A terminal for standard error, because a command shows its progress only there; a pipe on Windows."""
+    if sys.platform == "win32":
+        return os.pipe()
+    import fcntl
+    import pty
+    import struct
+    import termios
+
+    ours, theirs = pty.openpty()
+    fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 500, 0, 0))  # the screen breaks the lines
+    return ours, theirs
+
+
+def _write_stdin(descriptor: int, value: bytes) -> None:
+    try:
+        with suppress(BrokenPipeError), memoryview(value) as left:
+            done = 0
+            while done < len(left):
+                done += os.write(descriptor, left[done:])
+    finally:
+        os.close(descriptor)
+
+
+def _read(descriptor: int) -> bytes:
+    try:
+        return os.read(descriptor, _CHUNK)
+    except OSError:  # EIO: the other side is closed
+        return b""
+
+
+def _strip_escapes(line: str) -> str:
+    return _SEQUENCE.sub("", line.rsplit("\r", 1)[-1]).strip()

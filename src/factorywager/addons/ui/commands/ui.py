@@ -1,0 +1,42 @@
+"""Browse and manage secrets in a terminal UI.
+
+Secrets that need attention are listed first. Move with j and k or the arrow keys, filter with /, press ? for help and
+q to quit. Every action shows the command that it runs, and asks before changing anything.
+
+With a screen reader, use `fw status --all`, which prints the same findings as plain text.
+"""
+
+from __future__ import annotations
+
+import os
+
+from ....cli.options import CommonOptions
+from ....cli.results import Result
+from ....cli.session import Session
+from ....errors import InteractionNotAllowedError, UnavailableError
+
+
+class Options(CommonOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[None]:
+    if not (os.isatty(0) and os.isatty(1)) or os.environ.get("TERM") == "dumb":
+        raise InteractionNotAllowedError(
+            "`fw ui` requires an interactive terminal", hint="run `fw status --all` for a plain-text summary"
+        )
+    for name in [name for name in os.environ if name.startswith("TEXTUAL")]:
+        del os.environ[name]  # with some of them, Textual writes what is typed and shown into a file
+    try:
+        from ..app import OverviewApp
+    except ModuleNotFoundError as error:
+        if error.name is None or not error.name.startswith(("textual", "rich")):
+            raise
+        from ....model.installation import format_extra_hint
+
+        raise UnavailableError("the terminal UI requires the Textual package", hint=format_extra_hint("ui")) from None
+    app = OverviewApp(options)
+    app.run()
+    if app.failure is not None:
+        raise app.failure
+    return Result()

@@ -1,0 +1,237 @@
+"""Builds the rows of the terminal UI's lists of services and secrets."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from enum import Enum
+from functools import partial
+from typing import Final, NamedTuple, TypeAlias
+
+from rich.cells import chop_cells
+
+from ...cli.output import escape_text
+from ...cli.terminal.width import display_width as width_of
+from ...cli.terminal.width import wrap_lines
+from ...cli.times import format_age
+from ...model import Info, Ref
+from ...model.suggestions import fold_text
+from ..diagnostics.attention import AttentionItem, AttentionReason
+from ..diagnostics.overview.overview import Overview
+from .actions import split_fix
+
+ALL_SERVICES: Final = ""  # the key of all services in their list
+_EXPIRY_WARNING: Final = timedelta(days=14)
+_COLUMNS: Final = (("age", 6), ("expires", 12), ("last read", 9))  # after the name, with their widths
+_GAP: Final = 2  # columns after a name
+
+
+class Tone(Enum):
+    """What a piece of text means; the screen gives each a look."""
+
+    PLAIN = "plain"
+    QUIET = "quiet"
+    HEAD = "head"
+    URGENT = "urgent"
+    SOON = "soon"
+    GOOD = "good"
+
+
+StyledText: TypeAlias = tuple[str, Tone]
+Cells: TypeAlias = Sequence[tuple[str, Tone, int]]
+
+_NO_MARK: Final = ("", Tone.PLAIN)
+MARKS: Final = {
+    AttentionReason.DUE: ("●", Tone.SOON),
+    AttentionReason.LEAKED: ("●", Tone.URGENT),
+    AttentionReason.DIFFERS: ("●", Tone.SOON),
+    AttentionReason.REFUSED: ("?", Tone.SOON),
+    AttentionReason.UNUSED: ("○", Tone.QUIET),
+}
+
+
+class ListRow(NamedTuple):
+    """One line of a list, made of styled cells.
+
+    Attributes:
+        key: a secret, a service or a missing variable; ``None`` for a line that cannot be selected.
+        pieces: the cells, each with its width; the last takes the rest. May be a function, called when drawn.
+        is_continued: whether it continues the row above.
+    """
+
+    key: Ref | str | None
+    pieces: Cells | Callable[[], Cells]
+    is_continued: bool = False
+
+    def fit(self, width: int) -> Iterator[StyledText]:
+        """The pieces for a line of this width."""
+        left = width
+        pieces = self.pieces() if callable(self.pieces) else self.pieces
+        for at, (text, tone, wanted) in enumerate(pieces):
+            room = left if at == len(pieces) - 1 else min(wanted, left)
+            if room > 0:
+                yield fit_to_width(text, room), tone
+            left -= room
+
+
+def fit_to_width(text: str, width: int) -> str:
+    """``text`` without control characters, in exactly so many columns."""
+    text = escape_text(text)
+    if (wide := width_of(text)) <= width:
+        return text + " " * (width - wide)
+    kept, left = "", width - 1
+    for character in text:
+        left -= width_of(character)
+        if left < 0:
+            left += width_of(character)
+            break
+        kept += character
+    return f"{kept}…{' ' * left}"
+
+
+def wrap_text(text: str, width: int) -> list[str]:
+    """``text`` without control characters, in lines that fit; a longer word is broken."""
+    width = max(2, width)
+    lines = wrap_lines(escape_text(text), width)
+    return [part for line in lines for part in (chop_cells(line, width) if width_of(line) > width else [line])]
+
+
+def _wrap_row(key: Ref | str | None, mark: StyledText, text: StyledText, width: int) -> list[ListRow]:
+    """A row with one text after its mark, on as many lines as it needs."""
+    return [
+        ListRow(key, (("" if number else mark[0], mark[1], 2), (line, text[1], 0)), number > 0)
+        for number, line in enumerate(wrap_text(text[0], width - 2))
+    ]
+
+
+def build_service_rows(overview: Overview, width: int) -> list[ListRow]:
+    """The services, those of this directory first, each with its number of secrets and a mark for problems."""
+    entries = Counter(info.service for info in overview.entries)
+    needy = {each.ref.service for each in overview.needing_attention}
+    own = [service for service in overview.services if service in entries]
+    room = max(4, width - 8)
+    rows = []
+    for service in [ALL_SERVICES, *own, *sorted(entries.keys() - set(own))]:
+        is_all = service == ALL_SERVICES
+        mark = "●" if service in needy or (is_all and needy) else ""
+        count = f"{entries.total() if is_all else entries[service]:>6,}"
+        first, *more = wrap_text("All services" if is_all else _get_service_label(overview, service), room)
+        rows.append(ListRow(service, ((mark, Tone.SOON, 2), (first, Tone.PLAIN, room), (count, Tone.QUIET, 0))))
+        rows += [ListRow(service, (("", Tone.PLAIN, 2), (line, Tone.PLAIN, 0)), True) for line in more]
+    return rows
+
+
+def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES, text: str = "") -> list[ListRow]:
+    """The secrets that need attention, with the reason; then all others, by service.  Long texts wrap.
+
+    Args:
+        width: of the list, in columns.
+        service: only its entries.
+        text: only entries whose name, variable or service contains it.
+    """
+
+    def is_wanted(ref: Ref) -> bool:
+        names = fold_text(f"{ref.name}\n{overview.get_name(ref)}\n{_get_service_label(overview, ref.service)}")
+        return service in (ALL_SERVICES, ref.service) and fold_text(text) in names
+
+    first: dict[Ref, AttentionItem] = {}
+    for each in overview.needing_attention:
+        if is_wanted(each.ref) and (each.ref not in first or each.why is AttentionReason.LEAKED):
+            first[each.ref] = each
+    infos = [info for info in overview.entries if is_wanted(Ref(info.service, info.name))]
+    names = [*map(overview.get_label, first), *(overview.get_name(Ref(each.service, each.name)) for each in infos)]
+    most = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
+    column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(escape_text(name))) <= most)])
+    sections = []
+    if first:
+        rows = [row for each in first.values() for row in _attention_rows(overview, each, column, width)]
+        sections.append([*_heading("Needs attention", width), *rows])
+    for number, (group, found) in enumerate(_by_service(overview, infos, first)):
+        rows = (
+            _heading(_get_service_label(overview, group), width)
+            if number
+            else _head_columns(overview, group, column, width)
+        )
+        for info in found:
+            ref = Ref(info.service, info.name)
+            cells = partial(_cells, overview, info, width - 2 - column)
+            rows += _name_rows(ref, _NO_MARK, overview.get_name(ref), [cells], column, width)
+        sections.append(rows)
+    missing = [name for name in overview.missing if fold_text(text) in fold_text(name)]
+    if missing and service in (ALL_SERVICES, *overview.services):
+        rows = [row for name in missing for row in _wrap_row(name, _NO_MARK, (name, Tone.SOON), width)]
+        sections.append([*_heading("Missing", width), *rows])
+    if not sections:
+        empty = "No matches. Press Esc to clear the filter." if text else "No secrets yet. Press + to add one."
+        return _wrap_row(None, _NO_MARK, (empty, Tone.QUIET), width)
+    return [row for section in sections for row in (ListRow(None, ()), *section)][1:]
+
+
+def _by_service(
+    overview: Overview, infos: Iterable[Info], besides: Mapping[Ref, object]
+) -> Iterator[tuple[str, list[Info]]]:
+    found: dict[str, list[Info]] = {service: [] for service in overview.services}
+    for info in infos:
+        if Ref(info.service, info.name) not in besides:
+            found.setdefault(info.service, []).append(info)
+    return ((service, each) for service, each in found.items() if each)
+
+
+def _heading(text: str, width: int) -> list[ListRow]:
+    return [ListRow(None, ((line, Tone.HEAD, 0),)) for line in wrap_text(text, width)]
+
+
+def _head_columns(overview: Overview, service: str, column: int, width: int) -> list[ListRow]:
+    """The heading of a service with the column titles; a long name gets lines of its own."""
+    name = _get_service_label(overview, service)
+    heads = [(head, Tone.QUIET, wide) for head, wide in _COLUMNS]
+    if width_of(escape_text(name)) <= column:
+        return [ListRow(None, ((name, Tone.HEAD, column + 2), *heads))]
+    return [*_heading(name, width), ListRow(None, (("", Tone.PLAIN, column + 2), *heads))]
+
+
+def _get_service_label(overview: Overview, service: str) -> str:
+    """The project's name for its service; with profiles there are several, which keep their own names."""
+    return overview.project if overview.project and [service] == list(overview.services) else service
+
+
+def _name_rows(
+    ref: Ref, mark: StyledText, name: str, lines: Sequence[Callable[[], Cells]], column: int, width: int
+) -> list[ListRow]:
+    """A secret's name and the lines of cells next to it; they start below a name that is wider than its column."""
+
+    def join(mark: StyledText, name: str, cells: Callable[[], Cells]) -> Cells:
+        return ((*mark, 2), (name, Tone.PLAIN, column), *cells())
+
+    if width_of(escape_text(name)) + _GAP <= column:
+        rows, lines = [ListRow(ref, partial(join, mark, name, lines[0]))], lines[1:]
+    else:
+        rows = _wrap_row(ref, mark, (name, Tone.PLAIN), width)
+    return rows + [ListRow(ref, partial(join, _NO_MARK, "", cells), True) for cells in lines]
+
+
+def _attention_rows(overview: Overview, needy: AttentionItem, column: int, width: int) -> list[ListRow]:
+    mark = MARKS[needy.why]
+    reason = needy.detail.partition("; ")[0] if needy.why is AttentionReason.DIFFERS else split_fix(needy)[0]
+    lines = [partial(tuple, [(line, mark[1], 0)]) for line in wrap_text(reason, width - 2 - column)]
+    return _name_rows(needy.ref, mark, overview.get_label(needy.ref), lines, column, width)
+
+
+def _cells(overview: Overview, info: Info, width: int) -> Cells:
+    """The `_COLUMNS` of a secret without problems; its last reader is named if there is room."""
+    read = "-"
+    if (usage := overview.usage.get(Ref(info.service, info.name))) is not None:
+        read = format_age(usage.last, overview.now)
+        longer = f"{read:<3}  {escape_text(usage.program)}"
+        read = longer if width_of(longer) <= width - sum(wide for _, wide in _COLUMNS[:-1]) else read
+    changed = format_age(info.modified or info.created, overview.now)
+    cells = ((changed, Tone.QUIET), render_date(info.expires, overview.now), (read, Tone.QUIET))
+    return [(*cell, wide) for cell, (_, wide) in zip(cells, _COLUMNS, strict=True)]
+
+
+def render_date(moment: datetime | None, now: datetime) -> StyledText:
+    """A date, and whether it is near."""
+    if moment is None:
+        return "-", Tone.QUIET
+    return f"{moment.astimezone():%Y-%m-%d}", Tone.SOON if moment <= now + _EXPIRY_WARNING else Tone.PLAIN

@@ -1,0 +1,165 @@
+"""Loads the terminal UI's data. One background thread queries the store, so that keys never wait for it."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from ...cli.output import Output
+from ...cli.project import current
+from ...cli.reader import parse_options, split_command_line
+from ...cli.registry import load_command
+from ...cli.session import Session
+from ...errors import ArgumentValueError, FactoryWagerError
+from ...model.home import default_home, state_directory
+from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
+from ...stores.team.file import FILE
+from ..diagnostics.overview.current import create_overview_builder
+from ..diagnostics.overview.details import EntryDetails, read_entry_details
+from ..diagnostics.overview.overview import Overview
+
+if TYPE_CHECKING:
+    from ...cli.options import CommonOptions
+    from ...cli.results import Result
+    from ...model import Ref
+    from ...stores.abilities import Watch
+
+_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT, FILE)
+
+
+class OverviewSource:
+    """Reads overviews and entry details from the store, and watches it for changes.
+
+    Args:
+        options: those of `fw ui`.
+    """
+
+    def __init__(self, options: CommonOptions) -> None:
+        self._options = options
+        self._session: Session | None = None
+        self._watch: Watch | None = None
+        self._is_closed = False
+        self.thread = ThreadPoolExecutor(1, "factorywager-ui")
+
+    def gather(self, show: Callable[[Overview], object], *, anew: bool) -> None:
+        """Gather an overview, and show it after each part.
+
+        Args:
+            anew: read the settings and the project's file again, and open the store again.
+
+        Raises:
+            FactoryWagerError: the entries cannot be listed.
+        """
+        if anew:
+            self._close_session()
+        session = self._get_session()
+        try:
+            found = create_overview_builder(session, everywhere=None)
+        except ArgumentValueError as error:  # the project's file has a mistake; its entries are there all the same
+            found = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
+            found.record_failure("the manifest", error)
+        parts = list(found.list_steps())
+        for name, part in parts:
+            try:
+                session.run(part)
+            except FactoryWagerError as error:
+                if name == "entries":
+                    raise
+                found.record_failure(name, error)
+            if self._is_closed:
+                return
+            show(found.overview._replace(is_partial=part is not parts[-1][1]))
+
+    def read_details(self, overview: Overview, ref: Ref) -> EntryDetails:
+        """What is known about one entry."""
+        session = self._get_session()
+        resolver = partial(current.resolver, session)
+        variable = overview.variables.get(ref) if ref.service in overview.services else None
+        if (origin := overview.origins.get(ref)) is None:
+            return session.run(read_entry_details(session.operations, resolver, variable, ref))
+        if origin.store is None:
+            return EntryDetails()
+        with closing(session.open_store(origin.store)) as operations:
+            return session.run(read_entry_details(operations, resolver, variable, ref))
+
+    def run_command(self, words: str) -> Result[Any]:
+        """Run a command that asks nothing, and return its outcome.
+
+        Raises:
+            FactoryWagerError: it fails.
+        """
+        line = split_command_line(shlex.split(words))
+        command = load_command(line.command)
+        session = Session(line.command, parse_options(command.Options, line.arguments, "fw"), _create_quiet_output())
+        session.disable_prompts()
+        try:
+            return command.run(session, session.options)
+        finally:
+            session.close()
+
+    def watch(self, changed: Callable[[], object]) -> None:
+        """Report each change of the store by another program until this is closed; for a thread of its own.
+
+        Raises:
+            FactoryWagerError: the store reports no changes.
+        """
+        session = Session("ui", self._options, _create_quiet_output())
+        session.disable_prompts()
+        try:
+            self._watch = session.run(session.operations.watch(None))
+            while not self._is_closed:
+                session.run(self._watch.next())
+                changed()
+        finally:
+            session.close()
+
+    def close(self) -> None:
+        """End what runs, and close the store."""
+        self._is_closed = True
+        if self._watch is not None:
+            self._watch.close()
+        self.thread.submit(self._close_session)
+        self.thread.shutdown(wait=False)  # a server may take long to answer
+
+    def _get_session(self) -> Session:
+        if self._session is None:
+            self._session = Session("ui", self._options, _create_quiet_output())
+            self._session.disable_prompts()
+        return self._session
+
+    def _close_session(self) -> None:
+        if self._session is not None:
+            self._session.close()
+            self._session = None
+
+
+def _create_quiet_output() -> Output:
+    """Notes and warnings would be written over the screen."""
+    output = Output()
+    output.quiet = True
+    return output
+
+
+def stat_watched_files() -> tuple[object, ...]:
+    """Changes whenever a file does that the overview depends on: the project's, the audit log, refused requests."""
+    paths = [os.path.join(os.getcwd(), name) for name in _FILES]
+    with suppress(FactoryWagerError):
+        paths.append(os.path.join(default_home(), "audit", "state"))
+    state = state_directory()
+    with suppress(OSError):
+        uses = os.path.join(state or "", "uses")
+        paths += [os.path.join(uses, name) for name in sorted(os.listdir(uses)) if name.endswith(".log")]
+    return tuple(map(_stat_file, paths))
+
+
+def _stat_file(path: str) -> object:
+    try:
+        found = os.stat(path)
+    except OSError:
+        return None
+    return found.st_mtime_ns, found.st_size, found.st_ino

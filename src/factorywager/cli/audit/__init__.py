@@ -1,0 +1,1 @@
+"""The `audit` commands. The log itself is in ``middleware/audit``."""

@@ -1,0 +1,85 @@
+"""Print a signed checkpoint of the audit log: its record count and a hash of all records.
+
+Keep the checkpoint where software running as you cannot change it: with a colleague, in a shared repository (`--git`),
+in OpenBao (`--openbao`), or with a trusted timestamp (`--stamp`). Later, `fw audit verify --checkpoint FILE` compares
+the log with it. Checkpoints in OpenBao are compared automatically.
+
+The format is the one used by transparency logs (c2sp.org/tlog-checkpoint). `fw prove --public-key` prints the key that
+verifies the signature.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError
+from ....middleware.audit import checkpoint_storage, checkpoints, pruning
+from ....middleware.audit.switching import read_seed
+from ....system.files.writing import write_atomically
+from ...options import DryRunOptions, option, parse_output_path
+from ...results import Result
+from ...session import Session
+from .common import find_log
+
+if TYPE_CHECKING:
+    from ....operations import Operations
+
+
+class Options(DryRunOptions):
+    output: str | None = option("--output", "FILE", "write the checkpoint to FILE", read=parse_output_path)
+    git: str | None = option(
+        "--git",
+        "DIRECTORY",
+        f"commit the checkpoint to {checkpoint_storage.REF} in this repository, leaving files and branches unchanged",
+    )
+    openbao: str | None = option(
+        "--openbao",
+        "PATH",
+        "save the checkpoint in OpenBao, like `bao kv put -mount=secret PATH` (uses BAO_ADDR and BAO_TOKEN)",
+    )
+    stamp: str | None = option(
+        "--stamp", "URL", "with --output: get a timestamp from this RFC 3161 server and write it to FILE.tsr"
+    )
+
+
+def run(session: Session, options: Options) -> Result[None]:
+    if options.stamp is not None and options.output is None:
+        raise ArgumentValueError("--stamp requires --output")
+    if options.json:
+        raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
+    found = find_log(session)
+    try:
+        seed = session.run(read_seed(found.keeper, found.state))
+        tree = pruning.build_tree(found.directory, seed)
+        if options.dry_run:  # the first one stores the key that signs
+            return Result(note=f"would create a checkpoint of {tree.size:,} records")
+        note = session.run(checkpoints.make(found.keeper, found.state.log, tree))
+        notes = []
+        if options.openbao is not None:
+            _keep_in_openbao(session, found.keeper, options.openbao, note)
+            notes.append(
+                f"saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on"
+            )
+    finally:
+        found.keeper.close()
+    if options.git is not None:
+        commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
+        notes.append(
+            f"committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it"
+        )
+    if options.output is not None:
+        write_atomically(options.output, note.encode(), 0o644)
+        notes.append(f"wrote {options.output}")
+    if options.stamp is not None:
+        answer = session.run(checkpoint_storage.request_timestamp(options.stamp, note.encode()))
+        write_atomically(f"{options.output}.tsr", answer, 0o644)
+        notes.append(f"wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`")
+    return Result(text=None if notes else note.rstrip("\n"), note=notes)
+
+
+def _keep_in_openbao(session: Session, keeper: Operations, path: str, note: str) -> None:
+    server = session.open_store("openbao")
+    try:
+        session.run(checkpoint_storage.save_to_openbao(server, keeper, path, note))
+    finally:
+        server.close()

@@ -1,0 +1,110 @@
+"""Shared by the ``audit`` commands: the user's log, and the store that has its key."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ....errors import NotFoundError
+from ....middleware.audit.reading import LogReader
+from ....middleware.audit.reading import iter_events as events_of
+from ....middleware.audit.switching import get_log_directory, read_seed
+from ....middleware.audit.verifying import describe_witness
+from ....middleware.audit.writing import STORE, read_log_state
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ....middleware.audit.format.event import AuditEvent
+    from ....middleware.audit.format.state import LogState
+    from ....middleware.audit.verifying import LogVerdict
+    from ....operations import Operations
+    from ...session import Session
+
+
+class OpenedLog(NamedTuple):
+    """The user's audit log: its directory, its state, and the store that has its key.
+
+    Attributes:
+        keeper: the store that has its key: the one that the user names, else the one that had it at the beginning.
+    """
+
+    directory: str
+    state: LogState
+    keeper: Operations
+
+
+def find_log(session: Session) -> OpenedLog:
+    """The user's log.
+
+    Raises:
+        NotFoundError: there has never been one.
+        StoreError: it cannot be read.
+    """
+    path = get_log_directory()
+    state = read_log_state(path)
+    if state is None:
+        raise NotFoundError("no audit log found", hint="run `fw audit on` to start one", store=STORE)
+    named = session.options.store
+    return OpenedLog(path, state, session.operations if named else session.open_store(state.store))
+
+
+def find_log_and_seed(session: Session) -> tuple[OpenedLog, bytes]:
+    """The user's log and its first seed; the store is closed again."""
+    found = find_log(session)
+    try:
+        return found, session.run(read_seed(found.keeper, found.state))
+    finally:
+        found.keeper.close()
+
+
+def read_events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
+    """The events of the user's log, in order, and whether each record is as it was written."""
+    found, seed = find_log_and_seed(session)
+    return events_of(found.state.log, LogReader(found.directory, seed).since(0))
+
+
+def read_latest_events(session: Session, since: float | None = None) -> Iterator[tuple[AuditEvent, bool]]:
+    """The same events, the latest first; only those from ``since`` on, in seconds since 1970."""
+    found, seed = find_log_and_seed(session)
+    return events_of(found.state.log, LogReader(found.directory, seed).latest(since or 0))
+
+
+def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tuple[AuditEvent, bool]]:
+    """The events from now on, without end.
+
+    Args:
+        pause: waits between two looks, which cost 10 µs if nothing is new.
+    """
+    found, seed = find_log_and_seed(session)
+    reader = LogReader(found.directory, seed)
+    number = (read_log_state(found.directory) or found.state).step.number  # reading the key has left a record
+    while True:
+        state = read_log_state(found.directory)
+        if state is not None and state.step.number > number:
+            new = reader.read_tail(number)
+            yield from events_of(found.state.log, new)
+            number = max([number, *(entry.record.number + 1 for entry in new)])
+        pause()
+
+
+def describe_verdict(verdict: LogVerdict) -> list[str]:
+    """A verdict in words: the faults, how far the log is complete, and what could not be asked."""
+    lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
+    best = verdict.complete
+    if best is None:
+        lines.append(
+            f"{verdict.records:,} records are intact; without a checkpoint, deletion of the newest records cannot be "
+            f"detected"
+        )
+    else:
+        by, anchor = best
+        lines.append(
+            f"the first {anchor.number:,} records are complete and intact (verified against {describe_witness(by)})"
+        )
+        later = verdict.end - anchor.number
+        lines.append(
+            f"{later:,} newer {'record is' if later == 1 else 'records are'} intact; "
+            "without a newer checkpoint, deletion of the newest records cannot be detected"
+        )
+    lines += [f"not verified against {describe_witness(by)}: {why}" for by, why in verdict.unasked.items()]
+    return lines

@@ -1,0 +1,34 @@
+"""Turn off audit logging, including for processes that are already running.
+
+Existing records are kept and can still be verified. `fw audit on` resumes the same log, which shows when it was off.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...options import DryRunOptions
+from ...results import Result
+from ...session import Session
+from .on import document
+
+if TYPE_CHECKING:
+    from .documents import AuditState
+
+
+class Options(DryRunOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[AuditState]:
+    from ....middleware.audit.switching import get_log_directory, turn_off
+    from ....middleware.audit.writing import read_log_state
+
+    state = session.run(turn_off(dry_run=options.dry_run))
+    if state is None:
+        before = read_log_state(get_log_directory())
+        return Result(before and (lambda: document(before, get_log_directory())), note="audit logging is already off")
+    return Result(
+        lambda: document(state, get_log_directory()),
+        note=f"{options.tense('turned', 'turn')} off audit logging after {state.step.number:,} records",
+    )

@@ -1,0 +1,56 @@
+"""Turn on audit logging: record which secret was accessed, when, and by which program.
+
+The log is kept in the vault's directory and never contains values. Secret names are encrypted, and the records are
+chained so that `fw audit verify` detects tampering. The key for both is saved in your store. Processes that are already
+running start logging within five seconds.
+
+If an operation cannot be logged, for example because the disk is full, it still runs, and the next record says how many
+were missed. With `--required`, the operation fails instead.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
+from ....model.ref import describe_store
+from ...options import DryRunOptions, flag
+from ...output import escape_text
+from ...results import Result
+from ...session import Session
+
+if TYPE_CHECKING:
+    from .documents import AuditState
+
+
+class Options(DryRunOptions):
+    required: bool = flag("--required", help="fail operations that cannot be logged")
+    clear_names: bool = flag("--clear-names", help="do not encrypt secret names")
+    durable: bool = flag("--durable", help="flush the record of each change to disk before continuing")
+
+
+def run(session: Session, options: Options) -> Result[AuditState]:
+    from ....middleware.audit.switching import get_log_directory, turn_on
+
+    chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
+    switches = sum((switch for switch, given in chosen.items() if given), 0)
+    state = session.run(turn_on(session.operations, switches))
+    path = get_log_directory()
+    done = options.tense("turned on", "turn on")
+    note = (
+        f"{done} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}); view it with "
+        "`fw audit show`"
+    )
+    return Result(lambda: document(state, path), note=note)
+
+
+def document(state: LogState, path: str) -> AuditState:
+    return {
+        "path": path,
+        "on": bool(state.switches & ON),
+        "store": state.store,
+        "records": state.step.number,
+        "required": bool(state.switches & REQUIRED),
+        "clear_names": bool(state.switches & CLEAR_NAMES),
+        "durable": bool(state.switches & DURABLE),
+    }

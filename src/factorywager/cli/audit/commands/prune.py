@@ -1,0 +1,45 @@
+"""Delete old audit log files and compress the rest.
+
+A file is deleted if all its records are older than WHEN. The deletion is itself logged, so the remaining records can
+still be verified and compared with earlier checkpoints.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....middleware.audit import pruning
+from ...options import DryRunOptions, argument
+from ...results import Result
+from ...session import Session
+from ...times import parse_past_time
+from .common import find_log_and_seed
+
+if TYPE_CHECKING:
+    from .documents import AuditPruned
+
+
+class Options(DryRunOptions):
+    when: float = argument("WHEN", "a duration or date: 90d, 52w or 2027-01-31", read=parse_past_time)
+
+
+def run(session: Session, options: Options) -> Result[AuditPruned]:
+    found, seed = find_log_and_seed(session)
+    old = pruning.find_prunable(found.directory, seed, options.when)
+    if old.segments and not options.dry_run:
+        session.run(pruning.prune(found.directory, old))
+    files = [segment.name for segment in old.segments]
+    packed = [name for name in pruning.compress_segments(found.directory, dry_run=options.dry_run) if name not in files]
+    what = ", ".join(files) or "nothing: no log file is that old"
+    notes = [f"{options.tense('removed', 'remove')} {what}"]
+    if packed:
+        notes.append(f"{options.tense('compressed', 'compress')} {', '.join(packed)}")
+    return Result(
+        lambda: {
+            "removed": files,
+            "compressed": packed,
+            "records": old.tree.size,
+            "dry_run": options.dry_run,
+        },
+        note=notes,
+    )

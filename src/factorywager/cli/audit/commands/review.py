@@ -1,0 +1,73 @@
+"""Show unusual activity in the audit log.
+
+Lists failures, new programs, a program's first use of a secret, and access at unusual hours. Records from before
+`--since` define what is normal.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from time import time
+from typing import TYPE_CHECKING, Final
+
+from ....middleware.audit.reviewing import Novelty, find_unusual_events
+from ...options import CommonOptions, option
+from ...output import escape_text
+from ...results import Result, Table
+from ...session import Session
+from ...times import format_iso, format_local, parse_past_time
+from .common import read_events
+
+if TYPE_CHECKING:
+    from .documents import AuditRemark
+
+_WEEK: Final = 7 * 86_400
+
+# `why` is a value in JSON, so only the table shows these.
+_LABELS: Final = {
+    Novelty.ENTRY.value: "first use of this secret by this program",
+    Novelty.HOUR.value: "unusual hour",
+    Novelty.DAMAGED.value: "modified record",
+}
+
+
+class Options(CommonOptions):
+    since: float | None = option(
+        "--since", "WHEN", "review records newer than this date or duration (default: 7d)", read=parse_past_time
+    )
+
+
+def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
+    since = time() - _WEEK if options.since is None else options.since
+    found = [
+        (remark.why.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
+        for remark in find_unusual_events(read_events(session), since)
+    ]
+    rows = [
+        (
+            _LABELS.get(why, why),
+            format_local(moment),
+            event.record.op,
+            escape_text(event.entries),
+            event.outcome,
+            escape_text(event.program),
+        )
+        for why, moment, event in found
+    ]
+    return Result(
+        lambda: [
+            {
+                "why": why,
+                "time": format_iso(moment),
+                "number": event.record.number,
+                "operation": event.record.op,
+                "service": event.service,
+                "names": event.names,
+                "end": event.outcome,
+                "program": event.program,
+            }
+            for why, moment, event in found
+        ],
+        table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows) if rows else None,
+        note=() if rows else "no unusual activity found",
+    )

@@ -1,0 +1,148 @@
+"""Show the audit log: which secret was read or changed, when, by which program, and the result.
+
+The newest record is last. `!` marks a record that was tampered with; run `fw audit verify` for details. With
+`--follow`, new records are printed as they arrive, until you press Ctrl-C.
+
+Each row is one request to the store, so one command can add several. The operation `exists` checks for a secret without
+reading it, and the result `missing` means that the secret was not found. `(hint)` marks a lookup that `fw` made only to
+suggest a name or give a warning.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from functools import partial
+from itertools import islice
+from time import sleep
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from ....errors import ArgumentValueError
+from ....model.operation import Verb
+from ...options import CommonOptions, flag, option, optional
+from ...output import escape_text
+from ...results import Result, Table
+from ...secrets.naming import match_name
+from ...session import Session
+from ...times import format_iso, format_local, parse_past_time
+from .common import follow_events, read_latest_events
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ....middleware.audit.format.event import AuditEvent
+    from .documents import AuditRecord
+
+_CHANGING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
+_PAUSE: Final = 0.2  # seconds between two looks for new records
+_RECORD_FIELDS: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one that describes a process
+
+
+def _number(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and 0 < len(text) <= 9):
+        raise ArgumentValueError("expected an integer")
+    return int(text)
+
+
+class Options(CommonOptions):
+    EXCLUSIVE = (("follow", "since"), ("follow", "until"), ("follow", "limit"))
+
+    pattern: str | None = optional("PATTERN", "show only secrets with this name or variable; * and ? are wildcards")
+    since: float | None = option(
+        "--since",
+        "WHEN",
+        "show only records newer than this date or duration: 2h, 90d or 2027-01-31",
+        read=parse_past_time,
+    )
+    until: float | None = option(
+        "--until", "WHEN", "show only records older than this date or duration", read=parse_past_time
+    )
+    program: str | None = option("--program", "NAME", "show only operations by this program and its child processes")
+    changes: bool = flag("--changes", help="show only operations that change secrets")
+    failed: bool = flag("--failed", help="show only failed operations")
+    follow: bool = flag("--follow", "-f", help="print new records until Ctrl-C; with --json, one object per line")
+    limit: int = option(
+        "--limit", "NUMBER", "show only the newest NUMBER records (default: 50)", read=_number, default=50
+    )
+
+
+def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
+    if options.follow:
+        _follow(session, options)
+    found = list(islice(_select_events(session, options), options.limit))[::-1]
+    if not found:
+        return Result(list, note="no matching records in the audit log")
+    heads = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
+    return Result(lambda: [_document(*each) for each in found], table=Table(heads, [_row(*each) for each in found]))
+
+
+def _follow(session: Session, options: Options) -> NoReturn:
+    """Print each new record that the options ask for, until the user or the reader of stdout ends it."""
+    from json import dumps
+
+    for event, trusted in follow_events(session, partial(sleep, _PAUSE)):
+        if _matches(session, event, options):
+            row = dumps(_document(event, trusted)) if options.json else "  ".join(filter(None, _row(event, trusted)))
+            session.output.line(escape_text(row))
+    raise AssertionError("a log has no end")
+
+
+def _row(event: AuditEvent, trusted: bool) -> tuple[str, ...]:
+    program = f"{event.program} {event.purpose}".rstrip()
+    return (
+        "" if trusted else "!",
+        format_local(_moment(event), seconds=True),
+        event.record.op,
+        event.entries,
+        event.outcome,
+        f"{program} ({event.reason})" if event.reason else program,
+    )
+
+
+def _select_events(session: Session, options: Options) -> Iterator[tuple[AuditEvent, bool]]:
+    """The records that the options ask for, the last one first."""
+    for event, trusted in read_latest_events(session, options.since):
+        if (options.until is None or event.record.time < options.until * 1e6) and _matches(session, event, options):
+            yield event, trusted
+
+
+def _matches(session: Session, event: AuditEvent, options: Options) -> bool:
+    refs = [ref for ref in event.refs if options.service in (None, ref.service)]
+    if options.service is not None and event.service != options.service and not refs:
+        return False
+    if options.pattern is not None and not any(match_name(session, options.pattern, ref) for ref in refs):
+        return False
+    if options.program is not None and options.program not in _programs(event):
+        return False
+    if options.changes and event.record.op not in _CHANGING:
+        return False
+    return event.failed or not options.failed
+
+
+def _programs(event: AuditEvent) -> set[str]:
+    """The names of the program, of those above it, and of the one it worked for."""
+    own = str(event.who.get("program", "")).rpartition("/")[2]
+    return {own, event.purpose, *event.who.get("parents", ())}
+
+
+def _moment(event: AuditEvent) -> datetime:
+    return datetime.fromtimestamp(event.record.time / 1e6, UTC)
+
+
+def _document(event: AuditEvent, trusted: bool) -> AuditRecord:
+    members = event.record.members
+    return {
+        "number": event.record.number,
+        "time": format_iso(_moment(event)),
+        "operation": event.record.op,
+        "store": members.get("store"),
+        "service": event.service or None,
+        "names": event.names,
+        "end": event.outcome or None,
+        "microseconds": members.get("us"),
+        "reads": members.get("reads"),
+        "command": members.get("by"),
+        "purpose": event.purpose or None,
+        "reason": event.reason or None,
+        "process": {name: value for name, value in event.who.items() if name not in _RECORD_FIELDS},
+        "trusted": trusted,
+    }

@@ -1,0 +1,125 @@
+"""Inspect the client process through /proc (proc(5)), and adopt its context."""
+
+from __future__ import annotations
+
+import os
+import select
+import socket
+import struct
+import sys
+from hmac import compare_digest
+from typing import TYPE_CHECKING, Any, Final
+
+from ...model.named_tuple import NamedTuple
+from ...system.files.descriptor import fill_standard_descriptor, read_from
+from ...system.files.reading import read_regular_file
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+# Variables that the interpreter, the C library or OpenSSL reads once.  HOME leads to the user's own packages.
+READ_AT_START: Final = (
+    *(b"PYTHON", b"LC_", b"LANG", b"LD_", b"MALLOC_", b"GLIBC_", b"OPENSSL_"),
+    *(b"GCONV_PATH=", b"LOCPATH=", b"TZ=", b"HOME="),
+)
+
+_MAX_PROC_FILE_SIZE: Final = 1 << 23  # bytes; the arguments and the environment have 6 MiB at most (execve(2))
+_PEER_PIDFD: Final = 77  # SO_PEERPIDFD of asm-generic/socket.h, since Linux 6.5
+_STATUS: Final = ("Uid", "Gid", "Groups", "Cap", "NoNewPrivs", "Seccomp")
+_NAMESPACES: Final = ("cgroup", "ipc", "mnt", "net", "pid", "time", "user", "uts")
+_FILES: Final = ("attr/current", "limits")  # the first is the label of SELinux or AppArmor
+_TERMINALS: Final = ("/dev/pts/", "/dev/tty")
+_QUESTION: Final = "/memfd:question"  # where client.c puts what a tool asks
+
+
+class ClientProcess(NamedTuple):
+    """The process that connected to the daemon.
+
+    Attributes:
+        parent: its parent's PID.
+        line: the path that it was started with, followed by its arguments.
+    """
+
+    parent: int
+    line: list[str]
+
+
+def read_proc_file(path: str) -> bytes:
+    """All of a file of /proc."""
+    return read_regular_file(path, _MAX_PROC_FILE_SIZE)
+
+
+def read_environ(process: str) -> list[bytes]:
+    """The environment of a process, as execve(2) had it."""
+    return [each for each in read_proc_file(f"{process}/environ").split(b"\0") if b"=" in each]
+
+
+def read_context(process: str) -> tuple[Any, ...]:
+    """What a process may reach, and how an interpreter would start in it: equal for two that may act for each other.
+
+    Landlock shows nowhere.  But it lets a process follow links in /proc only of those that it confines at least as much
+    (`hook_ptrace_access_check` of Linux, security/landlock/task.c).  So the server follows the caller's here, and the
+    caller proves that it can follow one of the server's.
+
+    Args:
+        process: its directory: ``/proc/self``.
+    """
+    root = os.stat(f"{process}/root")
+    return (
+        sorted(each for each in read_environ(process) if each.startswith(READ_AT_START)),
+        [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS)],
+        (root.st_dev, root.st_ino),
+        [os.stat(f"{process}/ns/{name}").st_ino for name in _NAMESPACES],
+        [_read_if_present(f"{process}/{name}") for name in _FILES],
+    )
+
+
+def _read_if_present(path: str) -> bytes | None:
+    try:
+        return read_proc_file(path)
+    except OSError:  # this kernel has none
+        return None
+
+
+def adopt_client_context(connection: socket.socket, server_context: tuple[Any, ...], proof: bytes) -> ClientProcess:
+    """Take the caller's place: its directory, its variables, its terminals, and whether it leads a process group.
+
+    Args:
+        server_context: the server's execution context, which must be the caller's too.
+        proof: what only a process can read that may do as much as the server.
+
+    Raises:
+        PermissionError: the caller has another execution context than this process.
+        EOFError: it has asked nothing.
+        OSError: it has ended.
+    """
+    (pid,) = struct.unpack_from("@i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    process = connection.getsockopt(socket.SOL_SOCKET, _PEER_PIDFD)
+    with connection.makefile("rb") as file:
+        request = file.read()
+    if not request:
+        raise EOFError
+    proc_directory = f"/proc/{pid}"
+    if not compare_digest(request[: len(proof)], proof) or read_context(proc_directory) != server_context:
+        raise PermissionError
+    os.chdir(f"{proc_directory}/cwd")
+    for number in (0, 1, 2):  # what does not pass through `Output` fails
+        path = f"{proc_directory}/fd/{number}"
+        target = os.readlink(path)
+        os.close(number)
+        fill_standard_descriptor(number, path if target.startswith(_TERMINALS) else os.devnull)
+        if target.startswith(_QUESTION):
+            read_from(path, number)
+    coerced = os.environb.get(b"LC_CTYPE")  # which the interpreter may have set (PEP 538)
+    os.environ.clear()
+    for each in read_environ(proc_directory):
+        name, _, value = each.partition(b"=")
+        os.environb.setdefault(name, value)  # of two, the first counts, as for the interpreter
+    if coerced is not None:
+        os.environb[b"LC_CTYPE"] = coerced
+    parent, group = map(int, read_proc_file(f"{proc_directory}/stat").rpartition(b")")[2].split()[1:3])
+    if group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
+        os.setpgid(0, 0)
+    arguments = read_proc_file(f"{proc_directory}/cmdline").split(b"\0")[1:-1]
+    if select.select([process], [], [], 0)[0]:
+        raise ProcessLookupError  # its number may be another process's
+    return ClientProcess(parent, [os.fsdecode(each) for each in (request[len(proof) :], *arguments)])

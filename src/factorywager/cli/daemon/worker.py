@@ -1,0 +1,218 @@
+"""`handle_client`: run one command for one client, in a fork of the daemon.
+
+The client does nothing until it has the complete response, and without one the plain program runs the whole command. So
+this process can exit at any point, and does so at every error, prompt or write.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import stat
+import struct
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+from ...errors import StoreError
+from ...flow import Flow
+from ...middleware.stack import CallNext, OperationContext
+from ...model.home import default_home, state_directory
+from ...model.operation import Operation
+from ...stores.secret_service.connection import KeyringConnection
+from ...system.files.descriptor import WRITING
+from ...system.launch import Program, list_candidate_paths
+from ...system.libc import disable_core_dumps
+from ..main import run_line
+from ..output import STDERR, STDOUT, Output
+from ..session import Session
+from .plain import HELPERS
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+from .caller import ClientProcess, adopt_client_context  # noqa: E402
+
+if TYPE_CHECKING:
+    from ...model import Ref
+    from ..options import CommonOptions
+    from ..terminal.prompts import Prompts
+
+ANSWERED: Final = "answered"
+REJECTED: Final = "refused"
+
+_TIMEOUT: Final = 5  # seconds; SIGALRM ends what takes longer
+
+# As client.c has them.
+_FRAME_HEADER: Final = struct.Struct("@II")  # kind, and size or exit status
+_STATUS, _ARGUMENTS, _VARIABLES = 0, 3, 4
+
+_HARMLESS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
+_PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
+
+
+def handle_client(connection: socket.socket, server_context: tuple[Any, ...], proof: bytes, reports: int) -> None:
+    """Answer, or return or end without an answer.
+
+    Args:
+        own, proof: see `adopt_client_context`.
+        reports: a pipe to the server, for a line: `REJECTED`, or `ANSWERED` and the modules that had to be imported.
+    """
+    known = set(sys.modules)
+    disable_core_dumps()
+    signal.alarm(_TIMEOUT)
+    try:
+        caller = adopt_client_context(connection, server_context, proof)
+    except PermissionError:
+        os.write(reports, f"{REJECTED}\n".encode())
+        return
+
+    def report() -> None:
+        _hand_over_paths()
+        os.write(reports, f"{ANSWERED} {' '.join(sys.modules.keys() - known)}\n".encode())
+
+    _ClientOutput(connection, report).run_command(caller)
+
+
+def exit_worker() -> NoReturn:
+    """Exit this worker, and leave the rest to the client."""
+    try:
+        _hand_over_paths()
+    finally:
+        os._exit(0)
+
+
+def _hand_over_paths() -> None:
+    if KeyringConnection.handover is not None:
+        KeyringConnection.handover.hand_over()
+
+
+class _ClientOutput(Output):
+    """The output of a command, for the client.
+
+    Attributes:
+        report: tells the server of the answer.  It is called before the last piece, so before the next caller comes.
+    """
+
+    def __init__(self, connection: socket.socket, report: Callable[[], None]) -> None:
+        super().__init__()
+        self.report = report
+        self._connection = connection
+
+    def run_command(self, caller: ClientProcess) -> None:
+        """Run the caller's command."""
+        if os.path.exists(f"{default_home()}{os.sep}audit"):
+            exit_worker()  # a record names the process that has read a value
+        sys.argv = caller.line
+        sys.stderr = _ClientStderr(self)
+        sys.addaudithook(partial(_audit_hook, f"{state_directory()}{os.sep}hook"))
+        words = HELPERS.get(os.path.basename(caller.line[0]), ())
+        status = run_line([*words, *caller.line[1:]], self, True, partial(_ReadOnlySession, caller.parent))
+        self.report()
+        self._connection.sendall(_FRAME_HEADER.pack(_STATUS, status))
+
+    def write(self, data: bytes | memoryview) -> None:
+        self.send(STDOUT, data)
+
+    def send(self, kind: int, data: bytes | memoryview) -> None:
+        """Send a piece of the answer."""
+        self._connection.sendmsg([_FRAME_HEADER.pack(kind, len(data)), data])
+
+
+class _ClientStderr:
+    """A replacement for ``sys.stderr`` that sends its text to the client."""
+
+    encoding = sys.stderr.encoding
+
+    def __init__(self, answer: _ClientOutput) -> None:
+        self._answer = answer
+
+    def write(self, text: str) -> None:
+        self._answer.send(STDERR, text.encode(self.encoding, "backslashreplace"))
+
+    def flush(self) -> None:
+        pass
+
+
+class _ReadOnlyMiddleware:
+    """Middleware that allows only reads that succeed without a prompt, and exits the worker otherwise."""
+
+    verbs = None
+    every_read = False
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        if operation.verb.writes:
+            exit_worker()
+        context.terms = context.terms._replace(interactive=False)
+        try:
+            return (yield from call_next())
+        except StoreError:
+            exit_worker()
+
+
+class _ReadOnlySession(Session):
+    """A session that exits the worker instead of changing anything or prompting."""
+
+    middleware = (_ReadOnlyMiddleware(),)
+
+    def __init__(
+        self, parent: int, command: str, options: CommonOptions, output: _ClientOutput, *, alone: bool
+    ) -> None:
+        super().__init__(command, options, output, alone=alone)
+        self._parent = parent
+        self._answer = output
+
+    @property
+    def parent_pid(self) -> int:
+        return self._parent
+
+    @cached_property
+    def prompts(self) -> Prompts:
+        exit_worker()
+
+    def allow_protected(self, refs: Iterable[Ref] = (), *, program: Sequence[str] | None = None) -> None:
+        """The daemon never holds a key: the plain program prompts and decrypts."""
+        self.unlocker.ask = lambda *_: exit_worker()
+
+    def exec_program(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
+        """Have the client execute it."""
+        if inherits_files:
+            exit_worker()
+        found = next(
+            (place for place in list_candidate_paths(program) if os.path.isfile(place) and os.access(place, os.X_OK)),
+            None,
+        )
+        if found is None:
+            exit_worker()
+        self._answer.report()
+        self._answer.send(_ARGUMENTS, b"".join(each + b"\0" for each in (found, *program.argv)))
+        self._answer.send(_VARIABLES, b"".join(b"%b=%b\0" % each for each in program.environment.items()))
+        exit_worker()
+
+
+def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> None:
+    """End before anything is changed, started or taken from a pipe, and before a plugin is loaded (`sys.addaudithook`).
+
+    Args:
+        hook_directory: the directory of the hook's files, which may be written twice.
+    """
+    if event == "import":  # a plugin may keep state, or have effects that no audit event shows
+        harmless = arguments[0] != _PLUGINS
+    elif event == "open":
+        harmless = not arguments[2] & WRITING and _is_rereadable(arguments[0])
+    elif event == "socket.connect":  # a server answers late, and may be out of the caller's reach
+        harmless = arguments[0].family == socket.AF_UNIX
+    else:
+        harmless = event in _HARMLESS or not event.startswith(("os.", "subprocess."))
+    if not harmless and not any(str(each).startswith(hook_directory) for each in arguments):
+        exit_worker()
+
+
+def _is_rereadable(path: str | bytes | int) -> bool:
+    """Whether a file can be read again, and is the same one for the caller."""
+    try:
+        mode = os.stat(path).st_mode
+    except OSError:
+        return True
+    return (stat.S_ISREG(mode) or stat.S_ISDIR(mode)) and "/fd/" not in str(path)

@@ -1,0 +1,1 @@
+"""`history`, `diff` and `restore`. Previous versions are kept by ``middleware/history``."""

@@ -1,0 +1,107 @@
+"""Compare two versions of a secret without showing their values.
+
+By default, the current version is compared with the previous one. Values are compared by fingerprint, and JSON
+documents and URLs field by field. Equal values have the same fingerprint, here and in the output of `fw scan`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import NotFoundError
+from ....middleware.history.comparing import compare
+from ....model import Ref, Secret
+from ....records import keys
+from ....records.fingerprints import SHOWN_DIGITS, Fingerprints
+from ....stores.abilities import no_version
+from ...options import CommonOptions, argument, optional, parse_version_number
+from ...results import Result, Table
+from ...secrets.naming import resolve_for_reading
+from ...session import Session
+
+if TYPE_CHECKING:
+    from .documents import Compared
+
+
+class Options(CommonOptions):
+    name: str = argument("NAME", "name of the secret")
+    version: int | None = optional(
+        "VERSION", "version number from `fw history` (default: the previous version)", read=parse_version_number
+    )
+    other: int | None = optional(
+        "OTHER", "version to compare it with (default: the current version)", read=parse_version_number
+    )
+
+
+def run(session: Session, options: Options) -> Result[Compared]:
+    ref = resolve_for_reading(session, options.name)
+    one, other = _choose_versions(session, ref, options)
+    session.allow_protected([ref])
+    operations = session.operations
+    before, after = _value(session, ref, one), _value(session, ref, other)
+    key = session.run(keys.find(operations))
+    prints = key or Fingerprints()
+    parts = compare(before, after, prints)
+    prints.wipe()
+    rows = [
+        (part.name, part.outcome, (part.one or "-")[:SHOWN_DIGITS], (part.other or "-")[:SHOWN_DIGITS])
+        for part in parts
+    ]
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "versions": [one, other],
+            "same": all(part.outcome == "same" for part in parts),
+            "parts": [
+                {
+                    "part": part.name,
+                    "outcome": part.outcome,
+                    "fingerprints": [each and each[:SHOWN_DIGITS] for each in (part.one, part.other)],
+                }
+                for part in parts
+            ],
+        },
+        table=Table(("PART", "OUTCOME", f"VERSION {one}", f"VERSION {other}"), rows),
+        note=() if key else "these fingerprints will differ next time, because the store has no fingerprint key yet",
+    )
+
+
+def _value(session: Session, ref: Ref, number: int) -> Secret:
+    value = session.run(session.operations.get_version(ref, number))
+    if value is None:
+        raise no_version(session.store, ref, number)
+    return value
+
+
+def _choose_versions(session: Session, ref: Ref, options: Options) -> tuple[int, int]:
+    """The two versions to compare.
+
+    Raises:
+        NotFoundError: there is no such entry, or nothing to compare it with.
+    """
+    if options.version is not None and options.other is not None:
+        return options.version, options.other
+    if options.version is not None:
+        return options.version, _list_version_numbers(session, ref)[-1]
+    return find_latest_two_versions(session, ref)
+
+
+def find_latest_two_versions(session: Session, ref: Ref) -> tuple[int, int]:
+    """The previous version and the current one.
+
+    Raises:
+        NotFoundError: there is no such entry, or it has one version only.
+    """
+    numbers = _list_version_numbers(session, ref)
+    if len(numbers) == 1:
+        raise session.operations.error(NotFoundError, "no previous version exists", ref)
+    return numbers[-2], numbers[-1]
+
+
+def _list_version_numbers(session: Session, ref: Ref) -> list[int]:
+    numbers = [version.number for version in session.run(session.operations.versions(ref))]
+    if not numbers:
+        raise session.operations.missing(ref)
+    return numbers

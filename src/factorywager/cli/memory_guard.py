@@ -1,0 +1,25 @@
+"""`MemoryWriteGuard`: middleware that rejects writes to the memory store if the process exits with the command."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..errors import ArgumentValueError
+from ..model.operation import Operation, Verb
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..middleware.stack import CallNext, OperationContext
+
+
+class MemoryWriteGuard:
+    """Rejects every operation that stores something."""
+
+    every_read = False
+    verbs = frozenset(verb for verb in Verb.ALL if verb.writes and verb is not Verb.DELETE)
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        raise ArgumentValueError(
+            "nothing was stored, because the memory store is discarded when this command exits",
+            hint="choose another store with --store or FACTORYWAGER_STORE",
+        )

@@ -1,0 +1,1 @@
+"""The current project of a command, and the commands that check or edit its manifest."""

@@ -1,0 +1,121 @@
+"""Declare a variable in the nearest `factorywager.toml`.
+
+The rest of the file is left unchanged, and no value is stored: use `fw setup` or `fw set` for that. The command fails
+if the variable is already declared in this manifest or in a parent directory's. To change an existing declaration,
+edit its `[secrets.NAME]` table.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any
+
+from ....errors import ArgumentValueError, ConflictError
+from ....model.ref import entry_name
+from ....project.kinds.registry import TypeSpecificationError, parse_type
+from ....project.manifest.tree import ValueTree, parse_manifest
+from ....project.manifest_file import find_nearest_manifest
+from ....project.needs.env_reads.env_read import VARIABLE_NAME
+from ...options import DryRunOptions, ProjectOptions, argument, flag, option
+from ...results import Result
+from ...session import Session
+from .. import current
+
+if TYPE_CHECKING:
+    from ....project.manifest_file import ManifestFile
+    from .documents import Declared
+
+
+def _parse_variable_name(text: str) -> str:
+    if not VARIABLE_NAME.fullmatch(text):
+        raise ArgumentValueError(
+            "invalid variable name: use letters, digits and underscores, and do not start with a digit"
+        )
+    return text
+
+
+def _parse_type(text: str) -> Any:
+    """Parse a type's name, or its table in TOML."""
+    specification: Any = text
+    if text.lstrip().startswith("{"):
+        import tomllib
+
+        try:
+            specification = tomllib.loads(f"type = {text}")["type"]
+        except (ValueError, RecursionError):
+            raise ArgumentValueError(
+                "invalid type: expected a type name, or a table such as '{ int = { min = 1 } }'"
+            ) from None
+    try:
+        parse_type(specification)
+    except TypeSpecificationError as error:
+        # in the message, because the option parser replaces the hint
+        raise ArgumentValueError(f"{error}; did you mean {error.near}?" if error.near else str(error)) from None
+    return specification
+
+
+class Options(DryRunOptions, ProjectOptions):
+    name: str = argument("NAME", "name of the variable", read=_parse_variable_name)
+    about: str | None = option("--about", "TEXT", "description of what the variable is for")
+    docs: str | None = option("--docs", "URL", "link to documentation about the value")
+    example: str | None = option("--example", "TEXT", "example of what the value looks like (never a real value)")
+    type: Any = option("--type", "TYPE", "type of the value, such as int or url (default: string)", read=_parse_type)
+    optional: bool = flag("--optional", help="allow the value to be missing")
+    public: bool = flag("--public", help="declare a setting that is not a secret")
+    default: str | None = option("--default", "TEXT", "value to use if no source has one (requires --public)")
+
+    def to_declaration(self) -> dict[str, Any]:
+        """The keys of the declaration."""
+        keys: dict[str, Any] = {
+            key: value
+            for key in ("about", "docs", "example", "type", "default")
+            if (value := getattr(self, key)) is not None
+        }
+        if self.optional:
+            keys["required"] = False
+        if self.public:
+            keys["secret"] = False
+        return keys
+
+
+def run(session: Session, options: Options) -> Result[Declared]:
+    if options.default is not None and not options.public:
+        raise ArgumentValueError(
+            "--default cannot be used for a secret, because defaults are saved in the manifest, which you commit",
+            hint="add --public if the value is not a secret; otherwise omit --default and run `fw setup` to store it",
+        )
+    project = current.project(session)
+    file = find_nearest_manifest(os.path.realpath(os.curdir), project.root)
+    existing = project.manifest.declarations.get(options.name)
+    if existing is not None or options.name in _read_own_declarations(file):
+        where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
+        raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
+    for similar in (name for name in project.manifest.declarations if entry_name(name) == entry_name(options.name)):
+        session.output.warning(
+            f"{similar} is declared too; the two are separate variables, and each needs its own value"
+        )
+    change = file.plan_declarations({options.name: options.to_declaration()})
+    change.write(rehearse=options.dry_run)
+    tree = parse_manifest(change.after, file.display_path)
+    assert isinstance(tree, ValueTree)  # `declaring` has read it again
+    line = tree.place((*file.below, "secrets", options.name)).line
+    return Result(
+        lambda: {
+            "schema_version": 1,
+            "name": options.name,
+            "path": file.display_path,
+            "line": line,
+            "dry_run": options.dry_run,
+        },
+        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}",
+    )
+
+
+def _read_own_declarations(file: ManifestFile) -> Any:
+    """The declarations of this one manifest, including those that another one removes."""
+    import tomllib
+
+    inner: Any = tomllib.loads(file.text.replace("\r\n", "\n"))
+    for name in (*file.below, "secrets"):
+        inner = inner.get(name, {})
+    return inner

@@ -1,0 +1,386 @@
+"""Check that the manifest is valid and that every required variable has a valid value.
+
+Prints each problem and a summary. Values are never printed, prompted for or generated, so the command is safe to run
+in CI. A protected secret counts as set, and its value is not checked. In GitHub Actions, each problem is also
+reported as an annotation.
+
+In a project set up by `fw import`, it also warns about secrets in plaintext, lines that hide a stored value, defaults
+that a stored value would override, and programs that read a dotenv file but do not get its secrets. Warnings do not
+change the exit status. A value that `fw run` cannot deliver is an error.
+
+With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
+does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
+`fw import`, settings in the dotenv files and their examples do not need to be declared.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....model.plurals import format_count
+from ....project.requirement import describe_problem, describe_search, format_profile_command
+from ...options import ScopedOptions, flag
+from ...output import adapt_program_name, escape_text
+from ...results import Result, Table
+from ...session import Session
+from ...terminal.progress import make_scan_progress
+from .. import current
+from .annotations import Annotation, annotate_manifest_problems, is_github_actions
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ....project.manifest.compiled import Manifest
+    from ....project.needs.usage import LocatedRead, UndeclaredUse, UsageComparison
+    from ....project.outcome import ValueOutcome
+    from .documents import Checked, VariableChecked
+
+_FAILING_STATUSES: Final = (
+    "missing_required",
+    "would_generate",
+    "invalid",
+    "failed",
+)  # the statuses that fail the check
+_STATUS_LABELS: Final = {
+    "resolved": "ok",
+    "defaulted": "default",
+    "would_generate": "not generated",
+    "would_ask": "prompted",
+    "would_lease": "leased",
+    "missing_required": "missing",
+    "missing_optional": "not set (optional)",
+}
+
+
+class Options(ScopedOptions):
+    code: bool = flag("--code", help="also find undeclared and unused variables in the source code")
+    offline: bool = flag("--offline", help="check the manifest only, without reading any values")
+    verbose: bool = flag("--verbose", help="list every variable with its status and source")
+
+
+def run(session: Session, options: Options) -> Result[Checked]:
+    try:
+        manifest = current.project(session).manifest
+    except ArgumentValueError as error:
+        lines = (
+            "\n".join(escape_text(str(each)) for each in annotate_manifest_problems(str(error)))
+            if is_github_actions()
+            else ""
+        )
+        return Result(text=lines or None, failure=error)
+    if branch := current.project(session).branch:
+        session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
+    names = _list_names_to_check(session, options)
+    outcomes: Mapping[str, ValueOutcome] | None = None
+    due: Mapping[str, str] = {}
+    groups: list[str] = []
+    warnings: list[str] = []
+    failure: FactoryWagerError | None = None
+    obstacle: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
+    if not options.offline:
+        from ....project.outcome import wipe_outcomes
+
+        outcomes = session.run(current.resolver(session).predict_run(names))
+        try:
+            due = describe_due_dates(session, outcomes)
+            warnings += _list_empty_secrets(outcomes)
+            groups = list(map(str, manifest.broken_groups(_list_present(outcomes), names)))
+            failure = _find_failure(session, outcomes)
+            if failure is None and manifest.dotenvs:
+                from .check_files import try_delivery
+
+                obstacle = session.run(try_delivery(current.resolver(session), outcomes, warnings))
+        finally:
+            wipe_outcomes(outcomes)
+    usage = _compare_with_code(session) if options.code else None
+    if usage is not None and usage.undeclared and failure is None:
+        failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
+    count = 0
+    if failure is None and obstacle is None and manifest.members and options.scope is None:
+        count, obstacle = _check_members(session, warnings, offline=options.offline)
+    if manifest.dotenvs or manifest.members:
+        from .check_files import collect_warnings
+
+        warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
+    for warning in warnings:
+        session.output.warning(warning)
+    differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
+    base = "" if usage is None else _find_manifest_directory(session)
+    report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
+    summary = report.summarize(len(names), failed=failure is not None)
+    summary += f"; also checked {format_count(count, 'app')}" if count else ""
+    if failure is not None:
+        failure.message = summary  # the lines above it have the details
+    failure = failure or obstacle
+    return Result(
+        report.document,
+        table=report.table() if options.verbose else None,
+        text=adapt_program_name("\n".join(map(escape_text, report.lines(verbose=options.verbose)))) or None,
+        note=() if failure is not None else summary,
+        failure=failure,
+    )
+
+
+def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
+    """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
+    from ....project.outcome import wipe_outcomes
+    from .check_files import try_delivery
+
+    count = 0
+    for member in current.resolver(session).open_members():
+        count += 1
+        outcomes = {}
+        try:
+            if not offline:
+                outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
+                member.require(outcomes, at_run=False)
+                if obstacle := session.run(try_delivery(member, outcomes, warnings)):
+                    obstacle.message = f"{os.path.relpath(member.project.directory)}: {obstacle.message}"
+                    return count, obstacle
+        except FactoryWagerError as error:
+            folder = os.path.relpath(member.project.directory)
+            setup, check = (format_profile_command(member.manifest, each) for each in ("setup", "check"))
+            error.message = f"{folder}: {error.message}"
+            error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
+            return count, error
+        finally:
+            wipe_outcomes(outcomes)
+            member.close()
+    return count, None
+
+
+def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
+    """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
+    from ....project.manifest.policy import has_policy
+
+    if not any(has_policy(each.declaration) for each in outcomes.values()):
+        return {}
+    from datetime import UTC, datetime
+
+    now = datetime.now(UTC)
+    return {
+        name: each.describe(now)
+        for name, each in session.run(current.resolver(session).find_due_dates(outcomes)).items()
+    }
+
+
+def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
+    """Warnings for required secrets that are empty, which is how GitHub passes one that does not exist."""
+    return [
+        f"{name} is empty; check that your CI has this secret, or declare `min_length = 1` to make this an error"
+        for name, each in outcomes.items()
+        if each.status == "resolved" and each.declaration.secret and each.declaration.required
+        if each.value is not None and each.value.empty
+    ]
+
+
+def _list_present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
+    return [name for name, each in outcomes.items() if each.is_present]
+
+
+def _list_names_to_check(session: Session, options: Options) -> list[str]:
+    manifest = current.project(session).manifest
+    if options.scope is None:
+        return list(manifest.declarations)
+    from ....project.delivery import list_deliverable
+
+    reached = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
+    return [name for name in manifest.declarations if name in reached]
+
+
+def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryWagerError | None:
+    try:
+        current.resolver(session).require(outcomes, at_run=False)
+    except FactoryWagerError as error:
+        if isinstance(error, NotFoundError):
+            from .team_advice import suggest_team_file
+
+            missing = [name for name, each in outcomes.items() if not each.is_present]
+            error.hint = suggest_team_file(session, missing) or error.hint
+        return error
+    return None
+
+
+def _compare_with_code(session: Session) -> UsageComparison:
+    from ....project.needs.usage import compare_with_code
+
+    project = current.project(session)
+    with make_scan_progress(session.output) as progress:
+        usage = compare_with_code(project.manifest, project.directory, progress)
+    for path, error in usage.skipped.items():
+        session.output.warning(f"skipped {path}: {error}")
+    if not project.manifest.dotenvs:
+        return usage
+    return usage._replace(undeclared=_drop_settings(usage, project.manifest, project.root))
+
+
+def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> list[UndeclaredUse]:
+    """Return the undeclared variables that are not settings; an imported project declares only secrets.
+
+    A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
+    A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
+    """
+    from ....detection.names import classify_name
+    from ....project.dotenv.layout import DotenvLayout
+    from ....system.repositories import find_worktree_root
+
+    layouts = [DotenvLayout(table, find_worktree_root(root) or root) for table in manifest.dotenvs]
+    files = [file for layout in layouts for file in (*layout.files, *layout.examples)]
+    lines = [line for file in files for line in file.lines.values()]
+    settings = {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
+    is_complete = all(len(layout.imported) == len(layout.table.files) for layout in layouts)
+    return [
+        each for each in usage.undeclared if each.name not in settings and (is_complete or classify_name(each.name, ""))
+    ]
+
+
+def _advise_declaring(manifest: Manifest) -> str:
+    if manifest.dotenvs:
+        return "run `fw add NAME` to declare a secret; add other settings to .env or .env.example"
+    return "run `fw add NAME` to declare each variable"
+
+
+def _find_manifest_directory(session: Session) -> str:
+    """The directory of the nearest manifest, from the current one."""
+    return os.path.relpath(current.project(session).directory)
+
+
+class _CheckReport:
+    """The findings, for people, for GitHub and for programs.
+
+    Args:
+        outcomes: by variable; ``None`` if no values were read.
+        due: the due dates of values, as clauses.
+        groups: the rules of groups that do not hold.
+        usage: ``None`` if the source code was not read.
+        base: the directory from which its places are named.
+        differing: the variables whose value is not the team's; the resolver has warned of each.
+        warnings: about the dotenv files; they were printed already.
+    """
+
+    def __init__(
+        self,
+        manifest: Manifest,
+        outcomes: Mapping[str, ValueOutcome] | None,
+        due: Mapping[str, str],
+        groups: list[str],
+        usage: UsageComparison | None,
+        base: str,
+        differing: list[str],
+        warnings: list[str],
+    ) -> None:
+        self._warnings = warnings
+        self._differing = differing
+        self._manifest = manifest
+        self._outcomes = outcomes
+        self._due = due
+        self._groups = groups
+        self._undeclared = (
+            None if usage is None else {each.name: _format_locations(each.uses, base) for each in usage.undeclared}
+        )
+        self._unused = None if usage is None else usage.unused
+        self._skipped = 0 if usage is None else len(usage.skipped)
+
+    def table(self) -> Table | None:
+        rows = [(name, _describe_status(each), _describe_source(each)) for name, each in (self._outcomes or {}).items()]
+        return Table(("VARIABLE", "STATUS", "SOURCE OR REASON"), rows) if rows else None
+
+    def summarize(self, checked: int, *, failed: bool) -> str:
+        """The one line that ends the output."""
+        head = f"{self._manifest.project}: {format_count(checked, 'variable')}"
+        if failed:
+            problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
+            return f"{head}, {format_count(problems, 'problem')} found"
+        warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
+        warnings += len(self._warnings)
+        found = format_count(warnings, "warning") if warnings else "no problems found"
+        if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
+            found += f" ({protected} protected, not checked)"
+        return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
+
+    def lines(self, *, verbose: bool) -> list[str]:
+        """The findings; with ``verbose``, those that the table does not have."""
+        return [
+            *(() if verbose else (describe_problem(each, with_places=False) for each in self._find_problems())),
+            *self._groups,
+            *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
+            *(
+                f"{name} is used but not declared: {_join_first_few(places)}"
+                for name, places in (self._undeclared or {}).items()
+            ),
+            *(f"{name} is declared but appears to be unused: {place}" for name, place in (self._unused or {}).items()),
+            *(map(str, self._annotations()) if is_github_actions() else ()),
+        ]
+
+    def _find_problems(self) -> list[ValueOutcome]:
+        return [each for each in (self._outcomes or {}).values() if each.state in _FAILING_STATUSES]
+
+    def _find_overdue(self) -> dict[str, str]:
+        return {name: when for name, when in self._due.items() if when.startswith("has been due")}
+
+    def _annotations(self) -> Iterator[Annotation]:
+        for each in self._find_problems():
+            place = next(reversed(self._manifest.declared_at(each.name)), None)
+            yield Annotation("error", place, describe_problem(each))
+        for group in self._groups:
+            yield Annotation("error", None, group)
+        for name, places in (self._undeclared or {}).items():
+            for place in places:
+                yield Annotation("error", place, f"{name} is used but not declared")
+        for name, place in (self._unused or {}).items():
+            yield Annotation("warning", place, f"{name} is declared but appears to be unused")
+        for warning in self._warnings:
+            yield Annotation("warning", None, warning)
+
+    def document(self) -> Checked:
+        return {
+            "schema_version": 1,
+            "project": self._manifest.project,
+            "profiles": list(self._manifest.profiles),
+            "variables": None
+            if self._outcomes is None
+            else [self._describe_variable(*each) for each in self._outcomes.items()],
+            "groups": self._groups,
+            "differs_from_team": self._differing,
+            "warnings": self._warnings,
+            "undeclared": None
+            if self._undeclared is None
+            else [{"name": name, "places": places} for name, places in self._undeclared.items()],
+            "unused": None
+            if self._unused is None
+            else [{"name": name, "place": place} for name, place in self._unused.items()],
+        }
+
+    def _describe_variable(self, name: str, outcome: ValueOutcome) -> VariableChecked:
+        return {
+            "name": name,
+            "status": outcome.state,
+            "source": outcome.source,
+            "tried": [{"source": one.source, "why": one.why} for one in outcome.tried],
+            "problem": outcome.problem,
+            "due": self._due.get(name),
+            "declared": list(self._manifest.declared_at(name)),
+        }
+
+
+def _describe_status(outcome: ValueOutcome) -> str:
+    return _STATUS_LABELS.get(outcome.state, outcome.state)
+
+
+def _describe_source(outcome: ValueOutcome) -> str:
+    if (outcome.problem is None or outcome.is_protected) and outcome.source is not None:
+        return outcome.source
+    if outcome.status == "would_ask" and outcome.problem is None:
+        return "prompted for on every run"
+    return describe_search(outcome, with_places=outcome.source is None)
+
+
+def _format_locations(uses: Sequence[LocatedRead], base: str) -> list[str]:
+    """The places of these reads, from the current directory."""
+    return [os.path.normpath(f"{base}/{one.place}") for one in uses]
+
+
+def _join_first_few(places: Sequence[str]) -> str:
+    return ", ".join(places if len(places) < 5 else [*places[:3], f"and {len(places) - 3} more"])

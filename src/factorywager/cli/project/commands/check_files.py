@@ -1,0 +1,59 @@
+"""The dotenv part of `fw check`: a dry run of the delivery, and the searches that `fw import` does."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ....addons.diagnostics.overview.dotenv_warnings import find_dotenv_warnings
+from ....errors import ConflictError
+from ....project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+
+if TYPE_CHECKING:
+    from ....flow import Flow
+    from ....project.outcome import ValueOutcome
+    from ....project.resolver import Resolver
+
+_VARIABLE: Final = r"\b[A-Z][A-Z0-9_]{2,}\b"
+
+
+def try_delivery(
+    resolver: Resolver, outcomes: Mapping[str, ValueOutcome], warnings: list[str]
+) -> Flow[ConflictError | None]:
+    """The error of `run` if these values cannot reach the dotenv loader.  Nothing is written or unlocked.
+
+    Args:
+        warnings: gets those of `run`.
+    """
+    values: dict[str, str] = {}
+    has_files = any(layout.imported for layout in resolver.dotenv.layouts)  # a CI job needs none
+    request = DeliveryRequest(
+        resolver.environment,
+        warnings.append,
+        admits=lambda name: name in values or name not in resolver.manifest.declarations,
+        is_hook=True,  # which never prompts
+        advise=warnings.append if has_files else lambda _: None,
+        serves_members=False,
+    )
+    delivery = DotenvDelivery(resolver, request)
+    for name, each in outcomes.items():
+        layout, is_line = resolver.dotenv.by_name.get(name), os.path.isabs(each.source or "")
+        if layout is not None and each.value is not None and not is_line and each.declaration.reaches("run"):
+            with each.value.bytes as view:
+                value = os.fsdecode(bytes(view))
+            if not delivery.routing.needs_reference(layout, name, value):  # `run` would update that line first
+                values[name] = value
+    try:
+        yield from delivery.compute_variables(values)
+    except ConflictError as error:
+        return error
+    return None
+
+
+def collect_warnings(resolver: Resolver, run_warnings: Sequence[str], *, offline: bool) -> Flow[list[str]]:
+    """The warnings of the searches, and those of `run` about variables that the searches do not name."""
+    found = yield from find_dotenv_warnings(resolver, offline=offline)
+    named = set(re.findall(_VARIABLE, " ".join(found)))
+    return found + [text for text in dict.fromkeys(run_warnings) if named.isdisjoint(re.findall(_VARIABLE, text))]

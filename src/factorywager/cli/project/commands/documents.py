@@ -1,0 +1,215 @@
+"""The documents of the commands for a manifest."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, NotRequired, TypedDict, get_args
+
+from ...schemas import DryRun, Schema
+
+SchemaDocument = dict[str, object]  # of JSON Schema's own shape
+
+
+class Proposed(TypedDict):
+    """One variable that `init` declared."""
+
+    name: str
+    type: Annotated[object, Schema(description="the type as written in the manifest: a name or a table")]
+    secret: bool
+    required: bool
+    found: Annotated[list[str], Schema(description="files and lines where the variable was found")]
+
+
+class Initialized(TypedDict):
+    schema_version: Literal[1]
+    path: str
+    project: str
+    service: str
+    variables: list[Proposed]
+    dry_run: DryRun
+
+
+class Declared(TypedDict):
+    """One variable that `add` declared."""
+
+    schema_version: Literal[1]
+    name: str
+    path: str
+    line: int
+    dry_run: DryRun
+
+
+Status = Literal[
+    "resolved",
+    "defaulted",
+    "would_generate",
+    "would_ask",
+    "would_lease",
+    "protected",
+    "missing_required",
+    "missing_optional",
+    "invalid",
+    "failed",
+]
+
+
+class Tried(TypedDict):
+    """A source that was asked and had no value."""
+
+    source: str
+    why: str
+
+
+class VariableChecked(TypedDict):
+    """One variable, without its value."""
+
+    name: str
+    status: Annotated[str, Schema(enum=list(get_args(Status)))]
+    source: Annotated[str | None, Schema(description="the source that provided the value")]
+    tried: list[Tried]
+    problem: str | None
+    due: Annotated[
+        str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")
+    ]
+    declared: Annotated[
+        list[str], Schema(description="file, line and column of each declaration, lowest precedence first")
+    ]
+
+
+class UndeclaredVariable(TypedDict):
+    """A variable that programs read and no file declares."""
+
+    name: str
+    places: list[str]
+
+
+class UnusedVariable(TypedDict):
+    """A variable that is declared and not read."""
+
+    name: str
+    place: str
+
+
+class Checked(TypedDict):
+    schema_version: Literal[1]
+    project: str
+    profiles: list[str]
+    variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
+    groups: Annotated[list[str], Schema(description="a message for each group whose rule is not met")]
+    differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
+    warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
+    undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
+    unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
+
+
+class ValueStored(TypedDict):
+    """One value that `setup` stored."""
+
+    name: str
+    place: str
+
+
+class SetUp(TypedDict):
+    schema_version: Literal[1]
+    stored: list[ValueStored]
+    left_out: list[str]
+    example_only: Annotated[list[str], Schema(description="variables that an example file has and your own lacks")]
+    dry_run: DryRun
+
+
+class KeyExplained(TypedDict):
+    """One key of a declaration."""
+
+    key: str
+    value: object
+    place: Annotated[str | None, Schema(description="where the key was set; null for a default")]
+    overrode: Annotated[list[str], Schema(description="the locations that were overridden, lowest precedence first")]
+
+
+class LinkExplained(TypedDict):
+    """One source of a chain."""
+
+    source: str
+    place: str
+    state: Annotated[
+        str, Schema(description="the result in words, such as: has the value, has no value, was not checked")
+    ]
+    goes_on: Annotated[
+        bool, Schema(description="whether a failure is only a warning, after which the next source is tried")
+    ]
+
+
+class PlaceExplained(TypedDict):
+    """A place that holds another value of the variable."""
+
+    place: str
+    state: Annotated[str, Schema(description="in words, such as: overridden, used with the profile production")]
+
+
+class Explained(TypedDict):
+    schema_version: Literal[1]
+    name: str
+    profiles: list[str]
+    declared: list[str]
+    keys: list[KeyExplained]
+    links: list[LinkExplained]
+    others: list[PlaceExplained]
+    status: Annotated[str | None, Schema(enum=[*get_args(Status), None], description="null with --offline")]
+    source: str | None
+    line: Annotated[str | None, Schema(description="the dotenv line that decides on the value, such as .env:3")]
+    problem: str | None
+    due: Annotated[
+        str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")
+    ]
+    changed: Annotated[
+        str | None, Schema(description="when the secret was last changed; null if the store does not record it")
+    ]
+    read: Annotated[
+        str | None, Schema(description="when the secret was last read; null if the audit log has no record")
+    ]
+    read_by: Annotated[str | None, Schema(description="the program that last read the secret")]
+    delivery: str
+    scopes: list[str]
+    commands: list[str]
+
+
+class Allowed(TypedDict):
+    """The permission of a project's file to start commands and to load into a shell."""
+
+    root: str
+    profiles: list[str]
+    allowed: bool
+    changed: bool
+    dry_run: DryRun
+
+
+class Injected(TypedDict):
+    """A template that was filled."""
+
+    template: str
+    output: str | None
+    values: list[str]
+    dry_run: DryRun
+    text: NotRequired[Annotated[str, Schema(description="the rendered text; absent with --output")]]
+
+
+class LeftEntry(TypedDict):
+    """An entry that another program cannot have, or changes."""
+
+    service: str
+    name: str
+    why: str
+
+
+class ExportedAll(TypedDict):
+    """The entries that `--all` has written."""
+
+    store: str
+    file: str | None
+    entries: int
+    left: list[LeftEntry]
+    altered: Annotated[list[LeftEntry], Schema(description="exported, but the other program shows them differently")]
+
+
+class HookScript(TypedDict):
+    shell: str
+    script: str

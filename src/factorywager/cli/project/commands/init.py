@@ -1,0 +1,228 @@
+"""Create a `factorywager.toml` that declares every variable this project needs.
+
+Variables are collected from `.env` files and their examples, Compose files, the configuration of direnv, secretspec,
+fnox and varlock, and the source code under the current directory. Types are guessed from the values, but no value is
+copied. If `fw migrate --replace` replaced a value with a reference, the secret is looked up in that reference's
+service.
+
+To move the secrets out of an existing `.env` file and keep your dotenv loader, use `fw import` instead.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final
+
+from ....errors import FactoryWagerError, StoreError
+from ....flow import Deadline
+from ....model.settings import DEFAULT_SERVICE
+from ....model.shell import quote_argument
+from ....project.dotenv.file_names import is_dotenv_name
+from ....project.manifest_file import ManifestChange
+from ....project.needs.discovery import discover_variables
+from ....project.needs.initial import (
+    InitialManifest,
+    build_initial_manifest,
+    name_subproject_service,
+    reject_existing_manifest,
+)
+from ...options import DryRunOptions, ProjectOptions, repeated
+from ...results import Result, Table
+from ...session import Session
+from ...terminal.progress import make_scan_progress
+from .. import current
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ....model import Ref
+    from ....project.needs.declaration_drafts import DeclarationDrafts
+    from ....project.value_files import ValueFile
+    from .documents import Initialized
+
+
+_MAX_NAMES: Final = 5  # names in one note
+
+
+class Options(DryRunOptions, ProjectOptions):
+    files: tuple[str, ...] = repeated("--from", "FILE", "declare only the variables in this file (repeatable)")
+
+
+def run(session: Session, options: Options) -> Result[Initialized]:
+    here = os.path.realpath(os.curdir)
+    reject_existing_manifest(here)
+    draft = draft_manifest(session, options, here, options.files)
+    above = current.manifest(session)
+    ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
+    if draft.service == DEFAULT_SERVICE and not session.has_named_service:
+        session.output.warning(
+            f"`fw migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "
+            f"projects can overwrite them. To give the project its own service, delete factorywager.toml, then run "
+            f"`fw migrate --undo` and `fw import`"
+        )
+    return _build_result(
+        draft, options, [] if above is None else [*(above.declarations.keys() - draft.declarations.keys())]
+    )
+
+
+def draft_manifest(
+    session: Session,
+    options: DryRunOptions,
+    directory: str,
+    files: Sequence[str] = (),
+    *,
+    service: str | None = None,
+    read: Sequence[ValueFile] = (),
+    entries: Mapping[str, Ref] | None = None,
+) -> InitialManifest:
+    """Draft a manifest for a directory.
+
+    Args:
+        files: the files with the variables; if none is named, all that mention any.
+        service: the project's, if that is known.
+        read: files that a migration takes values from.
+        entries: those in which it stores these values, by variable.
+    """
+    above = current.manifest(session)
+
+    def warn_skipped(path: str, error: FactoryWagerError) -> None:
+        session.output.warning(f"skipped {path}: {error}")
+
+    with make_scan_progress(session.output) as progress:
+        drafts = session.run(discover_variables(directory, files, Deadline(options.timeout), warn_skipped, progress))
+    for source in read:
+        drafts.add_value_file(source, example=False)
+    _infer_stored_types(session, drafts)
+    drafts.set_entries(entries or {})
+    part = None if above is None else name_subproject_service(above, directory)
+    service = service or options.service or drafts.guess_service() or part or _propose_service(session, directory)
+    if service is not None:
+        drafts.set_entry_names(_find_legacy_names(session, service, drafts.list_places()))
+    return build_initial_manifest(directory, drafts, service, above=None if above is None else list(above.declarations))
+
+
+def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:
+    """Take the types of values that the files only refer to from the store, without a prompt to unlock it."""
+    operations = session.operations.internally("types")
+    operations.interactive = False
+    for name, ref in drafts.untyped_references.items():
+        with suppress(FactoryWagerError):
+            value = session.run(operations.get(ref))
+            if value is not None:
+                drafts.add_stored_type(name, value.reveal())
+                value.wipe()
+
+
+def _find_legacy_names(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
+    """The entries that have names of version 1.3.8, as far as they can be found without a prompt."""
+    from ....project.legacy_names import find_legacy_names
+
+    operations = session.operations.internally("names")
+    operations.interactive = False
+    with suppress(FactoryWagerError):
+        return session.run(find_legacy_names(operations, service, variables))
+    return {}
+
+
+def _propose_service(session: Session, directory: str) -> str | None:
+    """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
+    from ....migration.migrations import Migrator
+    from ....migration.project_services import ProjectServices
+
+    file = os.path.join(directory, ".env")
+    try:
+        migrations = Migrator(session.operations, session.open_store, int(time.time()))
+        try:
+            return ProjectServices.of([file], session.run(migrations.list_journals())).proposed
+        finally:
+            migrations.close()
+    except StoreError:
+        return ProjectServices.of([file], ()).proposed
+
+
+def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) -> str:
+    """A note about the manifest that was written."""
+    count = "1 variable" if len(draft.declarations) == 1 else f"{len(draft.declarations) or 'no'} variables"
+    text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(draft.path)} with {count}."
+    unshared = draft.unshared
+    if not unshared:
+        return text
+    names = ", ".join(unshared[:_MAX_NAMES]) + (
+        f" and {len(unshared) - _MAX_NAMES} more" if len(unshared) > _MAX_NAMES else ""
+    )
+    return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
+
+
+def _build_result(draft: InitialManifest, options: Options, inherited: Sequence[str]) -> Result[Initialized]:
+    rows = [
+        (
+            name,
+            _format_type(keys.get("type")),
+            _format_flag(keys, "secret"),
+            _format_flag(keys, "required"),
+            _format_first_location(draft.places[name]),
+        )
+        for name, keys in draft.declarations.items()
+    ]
+    notes = [
+        describe_written_manifest(draft, options),
+        f"Secrets will be stored in the service {draft.service or draft.project}.",
+    ]
+    if inherited:
+        more = "1 more variable is" if len(inherited) == 1 else f"{len(inherited)} more variables are"
+        notes.append(f"{more} inherited from a parent manifest.")
+    if not options.dry_run:
+        notes += _advise_storing(draft.files)
+    return Result(
+        lambda: {
+            "schema_version": 1,
+            "path": os.path.relpath(draft.path),
+            "project": draft.project,
+            "service": draft.service or draft.project,
+            "variables": [
+                {
+                    "name": name,
+                    "type": keys.get("type", "string"),
+                    "secret": keys.get("secret", True),
+                    "required": bool(keys.get("required", True)),
+                    "found": list(draft.places[name]),
+                }
+                for name, keys in draft.declarations.items()
+            ],
+            "dry_run": options.dry_run,
+        },
+        table=Table(("VARIABLE", "TYPE", "SECRET", "REQUIRED", "FOUND IN"), rows) if rows else None,
+        note=notes,
+    )
+
+
+def _advise_storing(files: Sequence[str]) -> list[str]:
+    """The next steps, given the files that have secrets in plaintext."""
+    dotenvs = [file for file in files if is_dotenv_name(os.path.basename(file))]
+    first = "`fw setup` to enter missing values and `fw check --code` to verify it"
+    if dotenvs:
+        command = " ".join(["fw import", *(() if dotenvs == [".env"] else map(quote_argument, dotenvs))])
+        first = f"`{command}` to move the secrets out of {', '.join(dotenvs)}"
+    others = (file for file in files if file not in dotenvs)
+    return [
+        f"Review the file, then run {first}.",
+        *(f"To store the secrets in {file}, run `fw migrate {quote_argument(file)}`." for file in others),
+    ]
+
+
+def _format_type(specification: Any) -> str:
+    if isinstance(specification, dict):
+        ((name, options),) = specification.items()
+        return f"{options} {name}" if isinstance(options, str) else str(name)
+    return str(specification or "string")
+
+
+def _format_flag(keys: Any, key: str) -> str:
+    answer = keys.get(key, True)
+    return f"in {', '.join(answer)}" if isinstance(answer, list) else "yes" if answer else "no"
+
+
+def _format_first_location(places: Sequence[str]) -> str:
+    return places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"

@@ -1,0 +1,40 @@
+"""Print the JSON Schema for `factorywager.toml`.
+
+Editors use the schema to complete and validate the manifest. With `--values`, prints a schema for this project's
+variables instead, from which other tools can generate types. With `--documents`, prints the schema of each command's
+`--json` output.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...options import ProjectOptions, flag
+from ...results import Result
+from ...session import Session
+from .. import current
+
+if TYPE_CHECKING:
+    from .documents import SchemaDocument
+
+
+class Options(ProjectOptions):
+    EXCLUSIVE = (("values", "documents"),)
+
+    values: bool = flag("--values", help="print a schema for this project's variables")
+    documents: bool = flag("--documents", help="print the schemas of the commands' --json output")
+
+
+def run(session: Session, options: Options) -> Result[SchemaDocument]:
+    if options.values:
+        from ....project.manifest.values import build_values_schema
+
+        manifest = current.project(session).manifest
+        return Result(lambda: build_values_schema(manifest), json=True)
+    if options.documents:
+        from ...schemas import build_documents_schema
+
+        return Result(build_documents_schema, json=True)
+    from ....project.manifest.schema import build_manifest_schema
+
+    return Result(build_manifest_schema, json=True)

@@ -1,0 +1,316 @@
+"""Prompt for the project's missing values and store them.
+
+Each prompt shows what the value is for and where it will be stored. Invalid values are rejected; press Enter to skip
+one. Variables with a `generate` rule are generated instead of prompted for.
+
+With NAMES, prompts only for those variables, even if they are optional. Valid stored values are kept; use `fw set` to
+replace one. With a single name and no terminal, the value is read from standard input.
+
+In a project set up by `fw import`, a missing `.env` is first created from `.env.example`, and only secrets are
+prompted for. Your app runs without a secret that you skip, unless `.env` refers to it. New variables in
+`.env.example` are listed.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Final, cast
+
+from ....errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
+from ....model.shell import quote_argument
+from ....operations import checked
+from ....project.kinds.registry import describe_type
+from ....project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ....project.requirement import describe_place, format_profile_command
+from ...options import DryRunOptions, ReadingOptions, flag, remaining
+from ...results import Result
+from ...secrets.declaration_rules import find_value_problem
+from ...session import Session
+from ...terminal.secret_input import read_secret
+from .. import current
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from ....model import Secret
+    from ....project.manifest.compiled import Declaration
+    from ....project.resolver import Resolver
+    from .documents import SetUp
+
+_MAX_ATTEMPTS: Final = 3
+_PASSWORD_NAME: Final = re.compile(r"(?i)(?:pass(?:word|wd|phrase|code)?|pwd|pin)(?:_|\Z)")  # people type these
+
+
+class Options(DryRunOptions, ReadingOptions):
+    names: tuple[str, ...] = remaining(
+        "NAMES", "variables to set up (default: all required variables that are missing or invalid)"
+    )
+    optional: bool = flag("--optional", help="also prompt for optional variables")
+
+
+def run(session: Session, options: Options) -> Result[SetUp]:
+    resolver = current.resolver(session)
+    setups = [_set_up(session, options, resolver)]
+    with ExitStack() as stack:
+        for member in () if options.names else resolver.open_members():
+            stack.callback(member.close)
+            session.output.note(f"In {os.path.relpath(member.project.directory)}:")
+            setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
+        failures = [setup.find_failure() for setup in setups]
+    stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
+    left = [name for setup in setups for name in setup.skipped]
+    failure = next(filter(None, failures), None)
+    new = [name for setup in setups for name in setup.example_only]
+    document = {
+        "schema_version": 1,
+        "stored": stored,
+        "left_out": left,
+        "example_only": new,
+        "dry_run": options.dry_run,
+    }
+    note: str | tuple[()] = ()
+    if left and failure is None and not (options.dry_run or options.optional or options.names):
+        note = (
+            f"Skipped {', '.join(left)}. "
+            f"Run `{format_profile_command(resolver.manifest, 'setup')}` to enter values later."
+        )
+    elif not (left or stored or new) and failure is None:
+        is_edited = any(setup.has_edited_files for setup in setups)
+        note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
+    return Result(lambda: cast("SetUp", document), note=note, failure=failure)
+
+
+def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequence[str] | None = None) -> _Setup:
+    """Ask for the values of one project.
+
+    Args:
+        only: a member's own variables; the project above it has asked for the others.
+    """
+    has_files = bool(resolver.manifest.dotenvs)
+    has_copied = False
+    if has_files:
+        from .setup_files import (
+            add_blank_lines,
+            adopt_checkout,
+            apply_dotenv_lines,
+            copy_examples,
+            link_lines,
+            report_new_keys,
+        )
+
+        has_copied = copy_examples(session, resolver)
+    names = resolver.list_inputs(options.names) or only
+    outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
+    wipe_outcomes(outcomes)
+    setup = _Setup(session, options, resolver, options.names or only)
+    setup.has_edited_files = has_copied
+    for outcome in outcomes.values():
+        if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
+            resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
+    wanted = list(setup.select_missing((apply_dotenv_lines(resolver, outcomes) if has_files else outcomes).values()))
+    advice = None
+    if wanted:
+        from .team_advice import suggest_team_file
+
+        advice = suggest_team_file(session, [outcome.name for outcome in wanted])
+        if advice is not None:
+            session.output.note(advice)
+    may_edit = has_files and not options.dry_run
+    try:
+        for number, outcome in enumerate(wanted, 1):
+            setup.set_up_variable(outcome, f"{number} of {len(wanted)}")
+        setup.ask_for_groups(outcomes)
+        is_done = may_edit and not (advice and setup.skipped)  # otherwise, empty lines would hide the team's values
+        if is_done and not options.names:
+            left = [
+                each for each in wanted if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
+            ]
+            add_blank_lines(session, resolver, [each.name for each in left if resolver.destination(each.declaration)])
+    finally:
+        if may_edit:
+            setup.has_edited_files |= link_lines(session, resolver, [*options.names, *dict(setup.stored)])
+    if is_done:
+        adopt_checkout(session, resolver)
+    if has_files and not options.names:
+        setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
+    if options.names:
+        asked = {outcome.name for outcome in wanted}
+        setup.report_already_set(
+            [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
+        )
+    return setup
+
+
+class _Setup:
+    """The prompts and results of `fw setup` for one project.
+
+    Attributes:
+        stored: the variables that were stored, with their places.
+        skipped: the variables that are still missing.
+        example_only: the undeclared variables that only an example file has.
+        has_edited_files: whether a dotenv file was created or updated.
+    """
+
+    def __init__(self, session: Session, options: Options, resolver: Resolver, names: Sequence[str] | None) -> None:
+        self._session = session
+        self._options = options
+        self._resolver = resolver
+        self._names = names
+        self.stored: list[tuple[str, str]] = []
+        self.skipped: list[str] = []
+        self.example_only: list[str] = []
+        self.has_edited_files = False
+
+    def select_missing(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
+        """The values to ask for, in the order of the files."""
+        statuses = {ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE, ValueStatus.INVALID}
+        if self._options.optional or self._options.names:
+            statuses.add(ValueStatus.MISSING_OPTIONAL)
+        for outcome in outcomes:
+            declaration = outcome.declaration
+            if outcome.status is ValueStatus.WOULD_ASK and self._resolver.destination(declaration) is not None:
+                yield outcome  # once it is stored, runs do not prompt
+            elif outcome.status in statuses and declaration.compose is None:
+                yield outcome
+
+    def ask_for_groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
+        """Ask for the values that the rules of groups demand: each member in turn, until the rule holds."""
+        manifest = self._resolver.manifest
+        present = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
+        for group in manifest.broken_groups(present, list(outcomes)):
+            if group.rule == "at_most_one" or (group.rule == "exactly_one" and group.present):
+                continue  # there is too much, and nothing to ask for
+            self._session.output.note(str(group))
+            asked = [name for name in group.members if name not in present and name not in self.skipped]
+            for number, name in enumerate(asked, 1):
+                self.set_up_variable(outcomes[name], f"{number} of {len(asked)}")
+                if group.rule != "all_or_none" and any(name == stored for stored, _ in self.stored):
+                    break
+
+    def report_already_set(self, present: Sequence[ValueOutcome]) -> None:
+        """Print the commands that replace values that were named and exist: `setup` does not ask for them."""
+        for outcome in present:
+            destination = self._resolver.destination(outcome.declaration)
+            if destination is not None:
+                ref = self._session.run(destination.choose_replacement_ref(outcome.declaration))
+                words = f"fw set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
+                self._session.output.note(f"{outcome.name} is already set. To replace it, run `{words}`.")
+
+    def set_up_variable(self, outcome: ValueOutcome, number: str) -> None:
+        """Explain a value and its destination, ask for it, check it, store it."""
+        declaration = outcome.declaration
+        note = self._session.output.note
+        note(f"{outcome.name} ({number}){': ' + declaration.about if declaration.about else ''}")
+        for line in _describe_declaration(declaration):
+            note(f"  {line}")
+        if outcome.status is ValueStatus.INVALID:
+            note(f"  The current value is invalid: {outcome.problem}")
+        destination = self._resolver.destination(declaration)
+        if destination is None:
+            note(
+                f"  This variable is not read from a store. Set it in "
+                f"{' or '.join(map(describe_place, self._resolver.describe_sources(declaration)))}."
+            )
+            self.skipped.append(outcome.name)
+            return
+        if outcome.status is ValueStatus.WOULD_GENERATE:
+            self._generate(outcome)
+            return
+        exists = outcome.status is ValueStatus.INVALID
+        ref = self._session.run(
+            destination.choose_replacement_ref(declaration) if exists else destination.choose_new_ref(declaration)
+        )
+        place = f"{destination.name} ({destination.operations.name}: {ref})"
+        note(
+            f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "
+            f"{destination.operations.name})"
+        )
+        if self._options.dry_run:
+            self.skipped.append(outcome.name)
+            return
+        value = self._ask_for_value(declaration)
+        if value is None:
+            self.skipped.append(outcome.name)
+            return
+        try:
+            # the entry was missing a moment ago: a value that another program has stored since stays
+            write = checked.overwrite if exists else checked.create
+            self._session.run(write(destination.operations, ref, value))
+        finally:
+            value.wipe()
+        self.stored.append((outcome.name, place))
+        note(f"  Stored {outcome.name}.")
+
+    def _generate(self, outcome: ValueOutcome) -> None:
+        if self._options.dry_run:
+            self._session.output.note("  Would generate a value.")
+            return
+        generated = self._session.run(self._resolver.resolve_all([outcome.name], mint=True))
+        wipe_outcomes(generated)
+        self._resolver.require(generated)
+        place = generated[outcome.name].source or ""
+        self.stored.append((outcome.name, place))
+        self._session.output.note(
+            f"  Generated a value and saved it to {describe_place(place.removesuffix(', generated'))}."
+        )
+
+    def _ask_for_value(self, declaration: Declaration) -> Secret | None:
+        """A valid value; ``None`` if the user skipped it."""
+        if len(self._options.names) == 1 and not self._session.at_terminal and not os.isatty(0):
+            value = read_secret(self._session, "-", declaration.variable)
+            problem = find_value_problem(declaration, value)
+            if problem is not None:
+                value.wipe()
+                raise CorruptError(f"{declaration.variable} {problem}; nothing was stored")
+            return value
+        for _ in range(_MAX_ATTEMPTS):
+            try:
+                value = self._prompt(declaration)
+            except CanceledError:
+                self._session.output.note("  Skipped.")
+                return None
+            except InteractionNotAllowedError as error:
+                setup = format_profile_command(self._resolver.manifest, "setup")
+                error.hint = f"{error.hint}, or pipe one value at a time into `{setup} {declaration.variable}`"
+                raise
+            problem = find_value_problem(declaration, value)
+            if problem is None:
+                return value
+            value.wipe()
+            self._session.output.note(f"  Not stored: {declaration.variable} {problem}.")
+        return None
+
+    def _prompt(self, declaration: Declaration) -> Secret:
+        prompts = self._session.prompts
+        question = f"Value for {declaration.variable}"
+        if not declaration.secret:
+            from ....model import Secret
+
+            return Secret(prompts.line(question))
+        return prompts.new_secret(question) if _PASSWORD_NAME.search(declaration.variable) else prompts.secret(question)
+
+    def find_failure(self) -> FactoryWagerError | None:
+        """The error that `run` would report now; a variable that the user has named must have a value."""
+        if self._options.dry_run:
+            return None
+        outcomes = self._session.run(self._resolver.resolve_all(self._names, files_first=not self._options.names))
+        wipe_outcomes(outcomes)
+        try:
+            self._resolver.require(outcomes, at_run=False)
+        except FactoryWagerError as error:
+            setup, explain = (format_profile_command(self._resolver.manifest, each) for each in ("setup", "explain"))
+            error.hint = f"run `{setup}` to try again, or `{explain} NAME` to see where a variable is looked up"
+            return error
+        return None
+
+
+def _describe_declaration(declaration: Declaration) -> Sequence[str]:
+    labeled = [("Docs:", declaration.docs), ("Example:", declaration.example), ("Owner:", declaration.owner)]
+    lines = [f"{word} {text}" for word, text in labeled if text]
+    if declaration.type != "string":
+        lines.append(f"Expected {describe_type(declaration.type)}")
+    if declaration.deprecated:
+        lines.append(f"Deprecated: {declaration.deprecated}")
+    return lines

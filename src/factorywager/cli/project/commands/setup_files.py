@@ -1,0 +1,105 @@
+"""The dotenv part of `fw setup`: copy the example files before the prompts, and link secrets after."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ....addons.diagnostics.overview.dotenv_warnings import find_hiding_lines
+from ....flow import Deadline
+from ....migration.importing.cautions import join_names
+from ....migration.importing.linking import list_example_only, plan_blanks, plan_copies, plan_links
+from ....project.dotenv.values import is_sample, list_used_variables
+from ....project.folder_services import find_folder_service, plan_service_record
+from ....project.manifest.compiled import DEFAULT_PROFILE
+from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from .. import current
+
+if TYPE_CHECKING:
+    from ....project.dotenv.layout import DotenvLayout
+    from ....project.resolver import Resolver
+    from ...session import Session
+
+
+def copy_examples(session: Session, resolver: Resolver) -> bool:
+    """Create the missing dotenv files from their examples; returns whether there were any."""
+    has_copied = False
+    for layout in resolver.dotenv.layouts:
+        for example, change in plan_copies(layout):
+            change.write(rehearse=session.dry_run)
+            verb = "Would copy" if session.dry_run else "Copied"
+            session.output.note(f"{verb} {os.path.relpath(example)} to {os.path.relpath(change.path)}.")
+            has_copied = True
+    del resolver.dotenv
+    return has_copied
+
+
+def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
+    """Adjust outcomes for prompting: a sample counts as missing, and a line built from others is skipped."""
+    kept = {}
+    for name, outcome in outcomes.items():
+        layout = resolver.dotenv.by_name.get(name)
+        home = None if layout is None else layout.find_primary_file(name)
+        if layout is None or home is None or home.lines[name].form != "value":
+            kept[name] = outcome
+        elif not list_used_variables(home.lines[name].text):
+            is_missing = outcome.source == home.path and is_sample(layout, home.lines[name])
+            kept[name] = outcome._replace(status=ValueStatus.MISSING_REQUIRED) if is_missing else outcome
+    return kept
+
+
+def link_lines(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
+    """Replace the samples of stored secrets in the dotenv files, as `plan_links` says; returns whether any were."""
+    has_linked = False
+    dotenv = resolver.dotenv
+    outcomes = session.run(resolver.resolve_all(list(dotenv.by_name)))
+    is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
+    values = reveal_and_wipe(outcomes)
+    for layout in dotenv.layouts:
+        stored = {name: value for name, value in values.items() if name in is_stored and dotenv.by_name[name] is layout}
+        deadline = Deadline(session.options.timeout)
+        for change, names in session.run(plan_links(layout, resolver.manifest, stored, wanted, deadline)):
+            change.write()
+            session.output.note(f"Updated {os.path.relpath(change.path)} to use the stored {join_names(names)}.")
+            has_linked = True
+    del resolver.dotenv
+    return has_linked
+
+
+def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
+    """Give the skipped secrets an empty line, so that `run` does without them."""
+    manifest, dotenv = resolver.manifest, resolver.dotenv
+    if manifest.profiles[-1] != DEFAULT_PROFILE:  # a line in .env would count for every profile
+        return
+    unused = [name for name in skipped if not (manifest.origin(name, "required") or dotenv.find_disabled(name))]
+    for layout in dotenv.layouts:
+        if change := session.run(plan_blanks(layout, unused, Deadline(session.options.timeout))):
+            change.write()
+            session.output.note(f"Added empty lines for the skipped secrets to {os.path.relpath(change.path)}.")
+    del resolver.dotenv
+
+
+def adopt_checkout(session: Session, resolver: Resolver) -> None:
+    """Make the files decide from now on, as after an import, and name the lines that hide a stored value."""
+    for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
+        if find_folder_service(folder, above=False) is None:
+            change = plan_service_record(folder, current.load_project(session, (), folder).manifest.service)
+            if change is not None:
+                change.write()
+    del resolver.dotenv
+    for warning in session.run(find_hiding_lines(resolver, resolver.dotenv.by_name)):
+        session.output.warning(warning)
+
+
+def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[str]:
+    """Name the variables that only an example file has, and return them.  Many are optional, so none is added."""
+    found = []
+    for path, example, names in (each for layout in layouts for each in list_example_only(layout)):
+        file = os.path.relpath(path)
+        session.output.note(
+            f"{os.path.relpath(example)} has {join_names(names)}, which {file} lacks. Add what you need to {file}, "
+            f"then run `fw import` to store any secrets."
+        )
+        found += names
+    return found

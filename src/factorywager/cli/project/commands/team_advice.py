@@ -1,0 +1,33 @@
+"""A hint for values that are missing from a project but are in its team file."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ....errors import FactoryWagerError
+from ....project.team_file import MANUAL_SETUP_HINT, find_in_team_file
+from ....stores.team.file import FILE, STORE
+from ...team.team import TeamOperations
+from .. import current
+
+if TYPE_CHECKING:
+    from ...session import Session
+
+
+def suggest_team_file(session: Session, missing: Sequence[str]) -> str | None:
+    """Explain how to get these variables from the team file; ``None`` if it has none or is already used."""
+    manifest = current.project(session).manifest
+    available = [] if manifest.reads_team else find_in_team_file(manifest, missing)
+    if not available:
+        return None
+    has = f"the team file {FILE} contains {', '.join(available)}"
+    operations = session.open_store(STORE)
+    operations.interactive = False  # a search for values never prompts
+    try:
+        session.run(TeamOperations(operations).status())
+    except FactoryWagerError as error:
+        return f"{has}, but you cannot read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
+    finally:
+        operations.close()
+    return f"{has}; to use it, {MANUAL_SETUP_HINT}"

@@ -1,0 +1,115 @@
+"""The project that a command runs in, and its resolver.  Each is created once per session."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError, NotFoundError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ...addons.leases.leases import LeaseManager
+    from ...model import Secret
+    from ...project.inventory import Inventory
+    from ...project.manifest.compiled import Declaration, Manifest
+    from ...project.project import Project
+    from ...project.resolver import Resolver
+    from ..session import Session
+
+
+def project(session: Session) -> Project:
+    """The project of the current directory, with the profiles that ``--profile`` or the settings name.
+
+    Raises:
+        NotFoundError: there is none.
+        ArgumentValueError: its files are wrong.
+    """
+    return session.get_cached(_load_current_project)
+
+
+def _load_current_project(session: Session) -> Project:
+    return load_project(session, session.settings.profiles)
+
+
+def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
+    """Read a project with other profiles than the settings', or of a different directory."""
+    from ... import __version__
+    from ...project.project import load_project
+
+    found = load_project(directory, profiles, os.environ, __version__)
+    for warning in found.warnings:
+        session.output.warning(warning)
+    return found
+
+
+def manifest(session: Session) -> Manifest | None:
+    """The manifest of this directory's project; ``None`` outside of one.
+
+    Raises:
+        ArgumentValueError: the project's manifests are wrong.
+    """
+    from ...project.location import get_current_directory, may_have_project
+
+    if may_have_project(get_current_directory()):  # a quick check
+        with suppress(NotFoundError):
+            return project(session).manifest
+    return None
+
+
+def team_manifest(session: Session) -> Manifest | None:
+    """The manifest of this directory's project, if that reads a team file."""
+    with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
+        found = manifest(session)
+        return found if found is not None and found.reads_team else None
+    return None
+
+
+def resolver(session: Session) -> Resolver:
+    """The resolver of the project's values; it never prompts."""
+    return session.get_cached(_create_current_resolver)
+
+
+def _create_current_resolver(session: Session) -> Resolver:
+    return create_resolver(session, project(session))
+
+
+def find_inventory(session: Session) -> Inventory | None:
+    """The inventory of this directory's project, with all its profiles and members; ``None`` outside of one."""
+    return session.get_cached(_take_inventory)
+
+
+def _take_inventory(session: Session) -> Inventory | None:
+    if manifest(session) is None:
+        return None
+    from ...project.inventory import take_inventory
+
+    return session.run(take_inventory(resolver(session)))
+
+
+def create_resolver(
+    session: Session,
+    project: Project,
+    ask: Callable[[Declaration], Secret] | None = None,
+    leases: LeaseManager | None = None,
+) -> Resolver:
+    """A resolver of a project's values; the caller closes it."""
+    from ...project.resolver import Resolver
+
+    def allowed() -> bool:
+        from ...project.trust import Trust
+
+        return Trust().is_allowed(project)
+
+    return Resolver(
+        project,
+        session.operations,
+        environment=os.environ,
+        timeout=session.options.timeout,
+        ask=ask,
+        allowed=allowed,
+        settings=session.settings,
+        leases=leases,
+    )

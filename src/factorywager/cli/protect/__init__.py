@@ -1,0 +1,1 @@
+"""`protect`, the prompts that unlock protected secrets, and recovery sheets."""

@@ -1,0 +1,79 @@
+"""Name the readable copies of a secret that `protect` cannot remove."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from glob import escape, glob
+from typing import TYPE_CHECKING, Final
+
+from ....addons.backup.local_backups import latest
+from ....errors import FactoryWagerError
+from ....model import Ref
+from ....project import requirement
+from ...project import current
+from ...secrets.labels import label_secret
+from ...secrets.naming import find_manifest
+from ...secrets.purging import contains_value
+
+if TYPE_CHECKING:
+    from ....project.inventory import ValueLocation
+    from ...secrets.protecting import ProtectionPlan
+    from ...session import Session
+
+_MAX_DOTENV_SIZE: Final = 1 << 20  # bytes of a dotenv file
+
+
+def describe_place(place: ValueLocation) -> str:
+    """Return a line for a place of a variable that the command has left as it is."""
+    if place.kind == "manifest":
+        return f"{place.description}, which could not be loaded: {place.error}"
+    where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+    unknown = "" if place.error is None else f", which could not be checked: {place.error}"
+    return f"{place.variable} in {requirement.describe_place(where)}{unknown}"
+
+
+def list_remaining_copies(
+    session: Session, plans: Sequence[ProtectionPlan], others: Sequence[ValueLocation]
+) -> list[str]:
+    """Return a line for each place that may still have a readable copy, besides the variables' ``others``."""
+    if not plans:
+        return []
+    found = [*_find_in_entries(session, plans, others), *_find_in_dotenv_files(session, plans)]
+    if (manifest := find_manifest(session)) is not None:
+        remotes = [
+            name for name, remote in manifest.sync.items() if remote["store"] != "team" or not manifest.reads_team
+        ]
+        found += [f"the remote {name}, if it was synced" for name in remotes]
+    made = latest(session.store)
+    return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
+
+
+def _find_in_entries(
+    session: Session, plans: Sequence[ProtectionPlan], others: Sequence[ValueLocation]
+) -> Iterator[str]:
+    operations = session.operations.locked().internally("searched for copies")
+    operations.interactive = False
+    own = {*(plan.ref for plan in plans), *(each.ref for each in others)}
+    for service in sorted({info.service for info in session.run(session.operations.list())}):
+        with suppress(FactoryWagerError):  # a keychain item that another program owns
+            for name, value in session.run(operations.get_readable(service)).items():
+                ref = Ref(service, name)
+                with value.lease() as view:
+                    held = b"" if ref in own else bytes(view)
+                for label in _list_contained(session, plans, held):
+                    yield f"the secret {label_secret(session, ref)} contains {label}"
+
+
+def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> Iterator[str]:
+    directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
+    paths = {os.path.relpath(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
+    for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw env-file`
+        with suppress(OSError), open(path, "rb") as file:
+            for label in _list_contained(session, plans, file.read(_MAX_DOTENV_SIZE)):
+                yield f"the file {path} contains {label}"
+
+
+def _list_contained(session: Session, plans: Sequence[ProtectionPlan], held: bytes) -> list[str]:
+    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], held)]

@@ -1,0 +1,163 @@
+"""Create a protection key, add a way to unlock it, and replace it."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Sequence
+from datetime import date
+from typing import TYPE_CHECKING, Final
+
+from ....errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    CanceledError,
+    InteractionNotAllowedError,
+    UnavailableError,
+)
+from ....formats.age.keys import Passphrase, PrivateKey
+from ....middleware.protection.key_files import wrap_to_key_file
+from ....middleware.protection.keys import (
+    IDENTITY,
+    PASSPHRASE,
+    PLUGIN,
+    SHEET,
+    KeyRecord,
+    KeyRecords,
+    UnlockOption,
+    read_records,
+)
+from ....model import Secret
+from ....operations.checked import overwrite
+from ....stores.vault.passphrase_file import read_passphrase_file
+from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from ...output import write_stderr
+from ..key_prompt import unlock_key
+from ..pinentry import find_pinentry
+from ..prompts import UserPrompter
+from ..sheet_input import prompt_for_sheets, read_sheet_file
+from ..sheet_words import WORDS
+from ..sheets import format_words, new_sheets
+
+if TYPE_CHECKING:
+    from ...session import Session
+
+_SUGGESTED_WORDS: Final = 7  # ten bits each
+_MIN_PASSPHRASE_LENGTH: Final = 12  # bytes of a passphrase without a warning
+_SHEET_FILE: Final = FileKind("a recovery sheet", 1 << 18)
+
+
+def load_records(session: Session) -> KeyRecords:
+    terms = session.operations.terms()
+    return session.run(read_records(session.run(session.operations.serving(terms)), terms))
+
+
+def require_new_passphrase(session: Session, path: str | None) -> None:
+    """Fail early if there is no way to get a new passphrase."""
+    if path is not None:
+        with read_passphrase_file(path).lease() as view:
+            if not len(view):
+                raise ArgumentValueError(f"{path} is empty", hint="write the passphrase into it")
+    elif not session.at_terminal and not session.dry_run:
+        raise InteractionNotAllowedError(
+            "cannot ask for a new passphrase for protected secrets",
+            hint="run the command in a terminal without --no-input, or pass --passphrase-file FILE",
+        )
+
+
+def create_key(
+    session: Session,
+    passphrase_file: str | None,
+    key_files: Sequence[str],
+    retired: Sequence[PrivateKey] = (),
+    *,
+    has_passphrase: bool = True,
+) -> KeyRecord:
+    """Store a new key with a new recovery sheet, after checking that each way unlocks it."""
+    key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
+    passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
+    ways = [
+        *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
+        UnlockOption.create(SHEET, key, sheet_key.public),
+    ]
+    ways += [_wrap_key(session, key, path) for path in key_files]
+    record = KeyRecord.create(key, ways, retired, find_pinentry())
+    checked = KeyRecord.decode(record.ref.name, record.encode())
+    for way in checked.ways[: len(passphrases) + 1]:
+        checked.list_keys(checked.unlock(way, [sheet_key, *passphrases]))
+    lines = [
+        f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
+        "Write down these twenty words and keep them off this computer. They are not shown again.",
+        "",
+        *format_words(sheet),
+        "",
+        f"If you lose the {'passphrase' if has_passphrase else 'key'}, run `fw protect --rekey` and enter the words.",
+        f"For the age command, they stand for this key: {sheet_key}",
+    ]
+    write_stderr("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
+    _store_record(session, record)
+    return record
+
+
+def add_key_files(session: Session, record: KeyRecord, key: PrivateKey, paths: Sequence[str]) -> None:
+    added = [_wrap_key(session, key, path) for path in paths]
+    kept = [way for way in record.ways if way.details.get("path") not in {each.details["path"] for each in added}]
+    _store_record(session, record._replace(ways=[*kept, *added], pinentry=record.pinentry or find_pinentry()))
+
+
+def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> PrivateKey:
+    """Unlock a key in the usual way, or else with its recovery sheet."""
+    if sheet_file is not None:
+        text = decode_file_text(read_user_file(sheet_file, _SHEET_FILE, session.start_deadline()).raw)
+        return _open_with_sheet(record, read_sheet_file(session, text, describe_path(sheet_file)))
+    if not session.at_terminal:
+        return unlock_key(session, None, record, ())
+    session.output.note("Unlock the current key, or press Enter to use the recovery sheet.")
+    try:
+        return unlock_key(session, None, record, ())
+    except (AuthenticationError, UnavailableError) as error:
+        session.output.warning(error.message)
+    except CanceledError:
+        pass
+    return _open_with_sheet(record, [prompt_for_sheets(session)])
+
+
+def _open_with_sheet(record: KeyRecord, keys: Sequence[PrivateKey]) -> PrivateKey:
+    for way in record.ways:
+        try:
+            if way.kind != PASSPHRASE:
+                return record.unlock(way, keys)
+        except AuthenticationError:
+            continue
+    raise AuthenticationError(
+        "this recovery sheet does not unlock the protected secrets",
+        hint="use the latest sheet that `fw protect` showed; a backup's sheet is a different one. If you restored "
+        "another computer's backup, there are two keys: run the command in a terminal, without --sheet",
+    )
+
+
+def _ask_new_passphrase(session: Session, path: str | None) -> Passphrase:
+    answer: Secret
+    if path is not None:
+        answer = read_passphrase_file(path)
+    else:
+        suggestion = "-".join(secrets.choice(WORDS) for _ in range(_SUGGESTED_WORDS))
+        write_stderr(f"Choose a long passphrase, such as this random one:\n  {suggestion}")
+        answer = session.prompts.new_secret("New passphrase for protected values")
+    if len(answer) < _MIN_PASSPHRASE_LENGTH:
+        session.output.warning(
+            "this passphrase is short, so a program that copies the key could guess it; "
+            "`fw protect --rekey` sets a new one"
+        )
+    with answer.lease() as view:
+        return Passphrase(bytes(view))
+
+
+def _wrap_key(session: Session, key: PrivateKey, path: str) -> UnlockOption:
+    with UserPrompter("", allowed=session.interactive, pinentry=find_pinentry()) as person:
+        made = wrap_to_key_file(f"{key}\n".encode(), path, person, session.output.warning)
+    return UnlockOption(PLUGIN if made.plugin else IDENTITY, made.wrapped, {"path": made.path, "plugin": made.plugin})
+
+
+def _store_record(session: Session, record: KeyRecord) -> None:
+    session.run(overwrite(session.operations.internally("protect").declared(), record.ref, record.encode()))

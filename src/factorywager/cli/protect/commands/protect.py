@@ -1,0 +1,307 @@
+"""Encrypt secrets so that reading them needs your passphrase or a hardware key.
+
+A program that reads your files or your keyring, or that runs `fw`, cannot get a protected value without you. Commands
+such as `fw get` and `fw run` prompt once. `fw set` needs no prompt, and the secret stays protected.
+
+In a project, it protects a variable in every profile, mode file and app; with `--profile`, only in that profile. It
+names the places that stay readable, such as the team file, and exits with 21 if it could not check one.
+
+The first use asks for a new passphrase and shows a recovery sheet. Protecting a secret deletes its readable previous
+versions and undo data; at a terminal you are asked to confirm, unless you pass `--yes`. If the command is interrupted,
+run it again. Without arguments, it lists the protected secrets. With `--add-key` on first use, that key replaces the
+passphrase.
+
+`--rekey` replaces the key, the passphrase and the recovery sheet, and removes all added keys. Use it to change the
+passphrase, or with the recovery sheet if you have lost it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING, Final, Literal
+
+from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
+from ....formats.age.keys import PrivateKey
+from ....middleware.protection.envelope import Envelope, encrypt_value
+from ....middleware.protection.keys import KeyRecords
+from ....middleware.verbs.protecting import can_protect, mark_store
+from ....model import Ref, Secret
+from ....model.home import default_home
+from ....model.plurals import format_count
+from ....model.secret import is_protected
+from ....model.settings import is_behind_broker
+from ....operations.limits import PlannedEntry, require_fit
+from ....system.files import lock
+from ....system.files.private import make_directory
+from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
+from ...output import escape_text
+from ...results import Result, Table
+from ...secrets.labels import label_secret
+from ...secrets.naming import format_command_argument
+from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
+from ...secrets.purging import JOURNAL_KINDS
+from ...session import Session
+from ...statuses import EXIT_UNSEARCHED
+from .copies import describe_place, list_remaining_copies
+from .key_setup import add_key_files, create_key, load_records, open_key, require_new_passphrase
+from .selection import list_other_places, select_named, select_project
+
+if TYPE_CHECKING:
+    from ....project.inventory import ValueLocation
+    from .documents import ProtectedSecret, Protection
+
+_SINGULAR: Final = {room.name: room.one for room in JOURNAL_KINDS}
+
+
+class Options(ConfirmedOptions, ProjectOptions):
+    names: tuple[str, ...] = remaining("NAME", "names of the secrets")
+    project: bool = flag("--project", help="select all of this project's secrets")
+    undo: bool = flag("--undo", help="remove the protection of the selected secrets")
+    add_key: tuple[str, ...] = repeated(
+        "--add-key", "IDENTITY_FILE", "also unlock with this age identity, such as a hardware key's"
+    )
+    rekey: bool = flag("--rekey", help="set a new passphrase and recovery sheet, and remove all added keys")
+    passphrase_file: str | None = option(
+        "--passphrase-file", "FILE", "read the new passphrase from FILE, on first use or with --rekey"
+    )
+    sheet: str | None = option("--sheet", "FILE", "unlock --rekey or --add-key with the recovery sheet in FILE")
+
+    EXCLUSIVE = (("names", "project", "rekey"), ("undo", "rekey"), ("undo", "add_key"), ("undo", "passphrase_file"))
+
+
+def run(session: Session, options: Options) -> Result[Protection]:
+    selects = bool(options.names or options.project)
+    _check_options(options, selects)
+    store = session.run(session.operations.serving(session.operations.terms())).name
+    if not can_protect(store):
+        raise ArgumentValueError(
+            f"secrets in the {store} store cannot be protected",
+            hint="protection works in the keyring and in the vault; use `fw copy` to copy the secret there",
+        )
+    if not (selects or options.add_key or options.rekey):
+        return _list_protected(session, options)
+    if is_behind_broker():
+        raise AccessDeniedError(
+            "protection cannot be changed behind the broker",
+            hint="run this command in your own terminal; if you are an agent, ask the user to do so",
+        )
+    refs = select_project(session) if options.project else select_named(session, options.names)
+    if options.dry_run:
+        return _change(session, options, refs)
+    make_directory(default_home())
+    busy, hint = "another `fw protect` did not finish", "answer its prompt, or stop it"
+    path = os.path.join(default_home(), "protect.lock")
+    with closing(session.run(lock.acquire(path, session.start_deadline(), busy=busy, hint=hint))):
+        mark_store(store)
+        try:
+            return _change(session, options, refs)
+        finally:
+            session.changes.entries.clear()  # no value has changed, so there is nothing to sync or share
+
+
+def _check_options(options: Options, selects: bool) -> None:
+    if options.undo and not selects:
+        raise ArgumentValueError("--undo needs the name of a secret, or --project")
+    if options.sheet is not None and not (options.rekey or options.add_key):
+        raise ArgumentValueError("--sheet needs --rekey or --add-key")
+    if options.passphrase_file is not None and not (selects or options.rekey or options.add_key):
+        raise ArgumentValueError("--passphrase-file needs the name of a secret, --project, --add-key or --rekey")
+    for path in options.add_key:
+        if not os.path.isfile(path):  # without the argument, which may be a private key
+            raise NotFoundError("--add-key: no such file", hint="pass the path of an age identity file")
+
+
+def _change(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+    if options.rekey:
+        return _rekey(session, options)
+    others = list_other_places(session, refs, is_project=options.project)
+    return (_unprotect if options.undo else _protect)(session, options, refs, others)
+
+
+def _find_all_protected(session: Session) -> list[Ref]:
+    services = sorted({info.service for info in session.run(session.operations.list())})
+    return [Ref(each, name) for each in services for name in session.run(session.operations.find_protected(each))]
+
+
+def _list_protected(session: Session, options: Options) -> Result[Protection]:
+    refs = [
+        ref for ref in _find_all_protected(session) if not session.has_named_service or ref.service in session.services
+    ]
+    return Result(
+        lambda: _describe(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
+        table=Table(("SERVICE", "NAME"), refs) if refs else None,
+        note=() if refs else "No protected secrets. Run `fw protect NAME` to protect one.",
+    )
+
+
+def _protect(
+    session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
+) -> Result[Protection]:
+    plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
+    records, stand_in = load_records(session), PrivateKey(os.urandom(32)).public
+    fitting = []
+    for ref, value, *_ in plans:
+        if is_protected(value):
+            records.find(Envelope.parse(value).key_id)
+        else:
+            fitting.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(stand_in, ref, value)))
+    hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
+    session.run(require_fit(session.operations, fitting, lambda *_: hint))
+    _prepare_key(session, options, records)
+    changed = [plan for plan in plans if plan.readable]
+    unreached = list_remaining_copies(session, changed, others)
+    left = [describe_place(each) for each in others if not each.is_protected]
+    if losses := _describe_losses(plans):
+        session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
+    if not options.dry_run:
+        for plan in plans:
+            session.run(protect_entry(session.operations, plan))
+    secrets = [_describe_secret(plan.ref, bool(plan.readable), plan) for plan in plans]
+    notes = [f"{options.tense('added', 'add').capitalize()} the key {path}." for path in options.add_key]
+    if already := [plan.ref for plan in plans if not plan.readable]:
+        notes.append(f"Already protected: {_list_labels(session, already)}.")
+    if losses and not changed:
+        notes.append(f"{options.tense('deleted', 'delete').capitalize()} {losses}.")
+    if changed:
+        deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
+        labels = _list_labels(session, [plan.ref for plan in changed])
+        name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
+        notes.append(f"{options.tense('protected', 'protect').capitalize()} {labels}{deleted}.")
+        notes += [f"Not removed: {each}" for each in unreached]
+        notes.append(f"To make those copies useless, run `fw rotate {name}`.")
+    notes += [f"Not protected: {each}" for each in left]
+    for plan in changed:
+        if plan.is_leaked:
+            label = label_secret(session, plan.ref)
+            session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
+    action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
+    return Result(
+        lambda: _describe(session, options, action, secrets, [*unreached, *left]),
+        note=notes,
+        status=_choose_status(others),
+    )
+
+
+def _choose_status(others: Sequence[ValueLocation]) -> int:
+    """A place that could not be read may have a readable value; another profile's source is only named."""
+    return (
+        EXIT_UNSEARCHED if any(each.error and (each.is_selected or each.kind == "manifest") for each in others) else 0
+    )
+
+
+def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
+    """Create the store's key if it has none, and add the key files."""
+    if not records.active:
+        if orphans := _find_all_protected(session):
+            raise CorruptError(
+                f"the key for protected secrets is {'damaged' if records.damaged else 'missing'}, and these need it: "
+                f"{_list_labels(session, orphans)}",
+                hint="restore it with `fw vault restore FILE`, or delete these secrets and store new values",
+            )
+        has_passphrase = options.passphrase_file is not None or not options.add_key
+        if has_passphrase:
+            require_new_passphrase(session, options.passphrase_file)
+        if not options.dry_run:
+            create_key(session, options.passphrase_file, options.add_key, has_passphrase=has_passphrase)
+        return
+    if options.passphrase_file is not None:
+        session.output.warning("--passphrase-file has no effect: a passphrase is already set (--rekey changes it)")
+    for record in records.active if options.add_key and not options.dry_run else ():
+        add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
+
+
+def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
+    counts = [(sum(plan.versions for plan in plans), "", "previous version")]
+    for room, one in _SINGULAR.items():
+        counts.append((len({each for plan in plans for each in plan.runs.get(room, ())}), "the undo data of ", one))
+    counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
+    text = " and ".join(before + format_count(count, noun) for count, before, noun in counts if count)
+    return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
+
+
+def _unprotect(
+    session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
+) -> Result[Protection]:
+    stored = {ref: session.run(session.operations.stored().require(ref)) for ref in refs}
+    changed = [ref for ref in refs if is_protected(stored[ref])]
+    if not options.dry_run:
+        session.allow_protected(changed, program=("fw", "protect", "--undo"))
+        values = {ref: session.run(session.operations.decrypt(ref, stored[ref])) for ref in changed}
+        for ref, value in values.items():
+            session.run(rewrite_entry(session.operations, ref, stored[ref], value))
+            value.wipe()
+    note = f"{options.tense('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    notes = [note if changed else f"Not protected: {_list_labels(session, refs)}."]
+    notes += [f"Not changed: {describe_place(each)}" for each in others if each.is_protected or each.kind == "manifest"]
+    return Result(
+        lambda: _describe(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
+        note=notes,
+        status=_choose_status(others),
+    )
+
+
+def _rekey(session: Session, options: Options) -> Result[Protection]:
+    """The new record contains the old keys, so every value opens wherever this is interrupted."""
+    records, refs = load_records(session), _find_all_protected(session)
+    if not records.active:
+        for ref in refs:
+            records.find(Envelope.parse(session.run(session.operations.stored().require(ref))).key_id)
+        records.find()
+    require_new_passphrase(session, options.passphrase_file)
+    if not options.dry_run:
+        keys: dict[str, PrivateKey] = {}
+        for old in records.active:
+            keys |= old.list_keys(open_key(session, old, options.sheet))
+        public = create_key(session, options.passphrase_file, options.add_key, list(keys.values())).public
+        for old in (*records.active, *records.replaced):
+            session.run(session.operations.internally("protect").delete(old.ref))
+        session.unlocker.keys |= keys
+        for ref in list(refs):
+            stored: Secret = session.run(session.operations.stored().require(ref))
+            try:
+                if Envelope.parse(stored).key_id not in keys:
+                    raise CorruptError("its key is missing")
+                value = session.run(session.operations.decrypt(ref, stored))
+            except CorruptError as error:
+                session.output.warning(f"skipped {label_secret(session, ref)}: {error.message}")
+                refs.remove(ref)
+                continue
+            session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
+            value.wipe()
+    count = format_count(len(refs), "protected secret")
+    notes = [f"{options.tense('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
+    added = {way.details["path"] for old in records.active for way in old.ways if "path" in way.details}
+    for path in sorted(added - set(map(os.path.abspath, options.add_key))):
+        notes.append(f"{options.tense('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
+    secrets = [_describe_secret(ref, changed=True) for ref in refs]
+    return Result(lambda: _describe(session, options, "rekey", secrets), note=notes)
+
+
+def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
+    return escape_text(", ".join(label_secret(session, ref) for ref in refs))
+
+
+def _describe_secret(ref: Ref, changed: bool, plan: ProtectionPlan | None = None) -> ProtectedSecret:
+    versions, runs = (0, {}) if plan is None else (plan.versions, {room: len(ids) for room, ids in plan.runs.items()})
+    return {"service": ref.service, "name": ref.name, "changed": changed, "versions": versions, "runs": runs}
+
+
+def _describe(
+    session: Session,
+    options: Options,
+    action: Literal["list", "protect", "undo", "add-key", "rekey"],
+    secrets: list[ProtectedSecret],
+    unreached: Sequence[str] = (),
+) -> Protection:
+    ways = [way for record in load_records(session).active for way in record.ways]
+    return {
+        "action": action,
+        "store": session.store,
+        "secrets": secrets,
+        "methods": [{"kind": way.kind, "path": way.details.get("path")} for way in ways],
+        "unreached": list(unreached),
+        "dry_run": options.dry_run,
+    }

@@ -1,0 +1,27 @@
+"""`SandboxGuard`: middleware that rejects store operations in the sandbox.
+
+Without it, commands would use an empty vault in the sandbox's home directory, and report that secrets are missing or
+were stored.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ..errors import AccessDeniedError
+from ..model.operation import Operation, Verb
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..middleware.stack import CallNext, OperationContext
+
+
+class SandboxGuard:
+    every_read = False
+    verbs = frozenset(Verb.ALL)
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        raise AccessDeniedError(
+            "the store is not available in the sandbox",
+            hint="run this command outside the sandbox; if you are an agent, ask the user to do so",
+        )

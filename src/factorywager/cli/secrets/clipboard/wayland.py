@@ -1,0 +1,271 @@
+"""The clipboard of a Wayland compositor, by its data-control protocol: KWin, wlroots, COSMIC and others, but not GNOME.
+
+`wl-copy` speaks it too, but up to version 2.2.1 it first writes what it gets into a file in /tmp.
+Sources: the Wayland protocol's "Wire Format" and wayland.xml; ext-data-control-v1.xml, whose requests and events are
+those of wlr-data-control-unstable-v1.xml; Klipper's x-kde-passwordManagerHint, which other clipboard managers heed too.
+"""
+
+from __future__ import annotations
+
+import os
+import select
+import socket
+import struct
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ....errors import PlatformError
+from ....flow import Deadline
+
+if TYPE_CHECKING:
+    from ....model import Secret
+    from .keeper import ValueFingerprint
+
+assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
+
+_CONTROLS: Final = ("ext_data_control_manager_v1", "zwlr_data_control_manager_v1")
+
+_TEXT: Final = ("text/plain;charset=utf-8", "text/plain", "UTF8_STRING", "STRING", "TEXT")
+_HINT, _SECRET = "x-kde-passwordManagerHint", b"secret"
+
+_TIMEOUT: Final = 5.0  # seconds for an answer of the compositor, and for a program to take what it pastes
+_MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is not ours
+
+_DISPLAY: Final = 1  # the object that is there from the beginning
+_NULL_OBJECT: Final = 0
+
+
+def supports_data_control(environment: Mapping[str, str]) -> bool:
+    """Whether the compositor lets programs without a window use the clipboard."""
+    try:
+        WaylandClipboard(environment).close()
+    except PlatformError:
+        return False
+    return True
+
+
+class WaylandClipboard:
+    """A connection to the compositor, which asks us for the value whenever a program pastes it.
+
+    Raises:
+        PlatformError: there is no compositor, or it gives programs without a window no clipboard.
+    """
+
+    def __init__(self, environment: Mapping[str, str]) -> None:
+        self._value: Secret | None = None
+        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        self._socket.settimeout(_TIMEOUT)
+        self._received = b""
+        self._descriptors: list[int] = []
+        self._latest = _DISPLAY  # the object that was made last
+        self._source = _NULL_OBJECT
+        self._selection = _NULL_OBJECT  # what is on the clipboard, as an object of the compositor
+        self._types: dict[int, set[str]] = {}  # of what was offered lately
+        self._globals: dict[str, int] = {}
+        self._registry = self._control = self._device = self._pending_callback = _NULL_OBJECT
+        try:
+            path = os.path.join(environment.get("XDG_RUNTIME_DIR", ""), environment.get("WAYLAND_DISPLAY", ""))
+            if not os.path.isabs(path):
+                raise OSError(None, "XDG_RUNTIME_DIR is not set")  # in this directory, any program may listen
+            self._socket.connect(path)
+            self._connect()
+        except OSError as error:
+            self.close()
+            raise PlatformError(
+                f"cannot access the Wayland clipboard: {(error.strerror or 'no response').lower()}"
+            ) from None
+
+    @property
+    def serves(self) -> bool:
+        return self._value is not None
+
+    def put(self, value: Secret) -> None:
+        from ....model import Secret
+
+        self._source, self._value = self._allocate_id(), Secret(value.bytes)
+        source = struct.pack("=I", self._source)
+        try:
+            self._request(self._control, 0, source)
+            for kind in (*_TEXT, _HINT):
+                self._request(self._source, 0, _encode_string(kind))
+            self._request(self._device, 0, source)
+            self._round_trip()
+        except OSError as error:
+            raise PlatformError(
+                f"the Wayland compositor rejected the value: {error.strerror or 'no response'}"
+            ) from None
+
+    def wait(self, seconds: float) -> bool:
+        """Let time pass, and hand out the value meanwhile."""
+        deadline = Deadline(seconds)
+        try:
+            while not deadline.passed:
+                self._dispatch(deadline)
+        except OSError:  # the session has ended
+            self._forget()
+            return False
+        return True
+
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
+        """Whether it is still ours, or a clipboard manager has taken it over."""
+        if self.serves:
+            return True
+        kind = next((each for each in _TEXT if each in self._types.get(self._selection, ())), None)
+        if kind is None:
+            return False
+        try:
+            return fingerprint.matches(self._read(kind))
+        except OSError:
+            return False
+
+    def empty(self) -> None:
+        with suppress(OSError):
+            self._request(self._device, 0, struct.pack("=I", _NULL_OBJECT))
+            self._round_trip()
+        self._forget()
+        self.close()
+
+    def close(self) -> None:
+        self._socket.close()
+
+    # --- objects ------------------------------------------------------------------------------
+
+    def _connect(self) -> None:
+        self._registry = self._allocate_id()
+        self._request(_DISPLAY, 1, struct.pack("=I", self._registry))
+        self._round_trip()
+        control = next((name for name in _CONTROLS if name in self._globals), None)
+        if control is None or "wl_seat" not in self._globals:
+            raise OSError(None, "the compositor only allows access from applications with a window")
+        seat, self._control, self._device = self._bind("wl_seat"), self._bind(control), self._allocate_id()
+        self._request(self._control, 1, struct.pack("=II", self._device, seat))
+        self._round_trip()
+
+    def _bind(self, interface: str) -> int:
+        object_id = self._allocate_id()
+        name = struct.pack("=I", self._globals[interface])
+        self._request(self._registry, 0, name + _encode_string(interface) + struct.pack("=II", 1, object_id))
+        return object_id
+
+    def _allocate_id(self) -> int:
+        self._latest += 1
+        return self._latest
+
+    def _round_trip(self) -> None:
+        """Wait until the compositor has done all that it was asked."""
+        self._pending_callback = self._allocate_id()
+        self._request(_DISPLAY, 0, struct.pack("=I", self._pending_callback))
+        deadline = Deadline(_TIMEOUT)
+        while self._pending_callback:
+            if deadline.passed:
+                raise OSError(None, "timed out waiting for the compositor")
+            self._dispatch(deadline)
+
+    # --- messages -----------------------------------------------------------------------------
+
+    def _request(self, to: int, number: int, arguments: bytes, descriptor: int | None = None) -> None:
+        message = struct.pack("=II", to, (8 + len(arguments)) << 16 | number) + arguments
+        if descriptor is None:
+            self._socket.sendall(message)
+        else:
+            socket.send_fds(self._socket, [message], [descriptor])
+
+    def _dispatch(self, deadline: Deadline) -> None:
+        """Take in what comes next, if anything does in time."""
+        if not select.select([self._socket], [], [], deadline.remaining())[0]:
+            return
+        data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 28)  # descriptors: libwayland's MAX_FDS_OUT
+        if not data:
+            raise OSError(None, "the compositor closed the connection")
+        self._received += data
+        self._descriptors += descriptors
+        for sender, number, arguments in self._messages():
+            self._handle_event(sender, number, arguments)
+
+    def _messages(self) -> Iterator[tuple[int, int, bytes]]:
+        while len(self._received) >= 8:
+            sender, head = struct.unpack_from("=II", self._received)
+            size = head >> 16
+            if size < 8:
+                raise OSError(None, "the compositor sent an invalid message")
+            if len(self._received) < size:
+                return
+            arguments, self._received = self._received[8:size], self._received[size:]
+            yield sender, head & 0xFFFF, arguments
+
+    def _handle_event(self, sender: int, number: int, arguments: bytes) -> None:
+        if sender == _DISPLAY and number == 0:
+            raise OSError(None, "the compositor reported an error")
+        first = struct.unpack_from("=I", arguments)[0] if arguments else _NULL_OBJECT
+        if sender == self._registry and number == 0:
+            self._globals.setdefault(_decode_string(arguments[4:]), first)
+        elif sender == self._pending_callback:
+            self._pending_callback = _NULL_OBJECT
+        elif sender == self._device and number == 0:  # something will be offered
+            self._types[first] = set()
+        elif sender == self._device and number == 1:  # it is on the clipboard now
+            for old in self._types.keys() - {first}:
+                self._request(old, 1, b"")
+            self._selection = first
+            self._types = {each: kinds for each, kinds in self._types.items() if each == first}
+        elif sender in self._types:
+            self._types[sender].add(_decode_string(arguments))
+        elif sender == self._source and self._source:
+            if number == 0:
+                self._serve(_decode_string(arguments), self._descriptors.pop(0))
+            else:  # another program has copied something
+                self._forget()
+
+    # --- values -------------------------------------------------------------------------------
+
+    def _serve(self, kind: str, descriptor: int) -> None:
+        """Write what a program pastes into its pipe."""
+        deadline = Deadline(_TIMEOUT)
+        os.set_blocking(descriptor, False)
+        try:
+            if self._value is None:
+                return
+            with self._value.bytes as view, memoryview(_SECRET if kind == _HINT else view) as data:
+                done = 0
+                while done < len(data) and select.select([], [descriptor], [], deadline.remaining())[1]:
+                    with data[done:] as left:
+                        done += os.write(descriptor, left)
+        except OSError:  # it does not want all of it
+            pass
+        finally:
+            os.close(descriptor)
+
+    def _read(self, kind: str) -> bytes:
+        """The text that another program has copied."""
+        from ....system.files.descriptor import wait_readable
+
+        ours, theirs = os.pipe()
+        try:
+            try:
+                self._request(self._selection, 0, _encode_string(kind), theirs)
+            finally:
+                os.close(theirs)
+            deadline, found = Deadline(_TIMEOUT), b""
+            while len(found) < _MAX_READ_SIZE and wait_readable([ours], deadline) and (chunk := os.read(ours, 1 << 16)):
+                found += chunk
+            return found
+        finally:
+            os.close(ours)
+
+    def _forget(self) -> None:
+        if self._value is not None:
+            self._value.wipe()
+            self._value = None
+
+
+def _encode_string(text: str) -> bytes:
+    """A string of the protocol: its length, with a zero at the end, filled up to four bytes."""
+    raw = text.encode() + b"\0"
+    return struct.pack("=I", len(raw)) + raw + bytes(-len(raw) % 4)
+
+
+def _decode_string(data: bytes) -> str:
+    size = struct.unpack_from("=I", data)[0]
+    return data[4 : 3 + size].decode()

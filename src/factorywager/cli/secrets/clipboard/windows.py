@@ -1,0 +1,96 @@
+"""Windows' clipboard, by user32's functions: what is put there is kept out of its history, and off other machines.
+
+Source: Microsoft's pages "Clipboard Functions" and "Clipboard Formats" (Cloud Clipboard and Clipboard History Formats).
+"""
+
+from __future__ import annotations
+
+import ctypes
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final
+
+from ....errors import PlatformError
+from ....flow import Deadline
+
+if TYPE_CHECKING:
+    from ....model import Secret
+    from .keeper import ValueFingerprint
+
+_TEXT: Final = 13  # CF_UNICODETEXT
+_MOVEABLE: Final = 0x0042  # GHND: moveable, and zeroed
+_EXCLUDE_FORMAT: Final = "ExcludeClipboardContentFromMonitorProcessing"
+_OPEN_TIMEOUT, _PAUSE = 2.0, 0.02  # seconds; one program at a time can open it
+
+
+class WindowsClipboard:
+    """Windows' clipboard.  Windows counts the changes, so nothing has to be read back."""
+
+    serves = False
+
+    def __init__(self) -> None:
+        self._user, self._kernel = _library("user32"), _library("kernel32")
+        for function in (self._kernel.GlobalAlloc, self._kernel.GlobalLock):
+            function.restype = ctypes.c_void_p
+        self._kernel.GlobalAlloc.argtypes = (ctypes.c_uint, ctypes.c_size_t)
+        self._kernel.GlobalLock.argtypes = self._kernel.GlobalUnlock.argtypes = (ctypes.c_void_p,)
+        self._user.SetClipboardData.argtypes = (ctypes.c_uint, ctypes.c_void_p)
+        self._user.SetClipboardData.restype = ctypes.c_void_p
+        self._user.CreateWindowExW.restype = ctypes.c_void_p
+        self._user.OpenClipboard.argtypes = (ctypes.c_void_p,)
+        # EmptyClipboard makes it the owner, and SetClipboardData demands one
+        self._window = self._user.CreateWindowExW(0, "STATIC", None, 0, 0, 0, 0, 0, None, None, None, None)
+        self._changes = 0
+
+    def put(self, value: Secret) -> None:
+        """
+        Raises:
+            PlatformError: another program does not let go of the clipboard, or it cannot be written.
+        """
+        with self._open():
+            self._user.EmptyClipboard()
+            self._set(
+                self._user.RegisterClipboardFormatW(_EXCLUDE_FORMAT), bytes(4)
+            )  # first: there is no moment without it
+            self._set(_TEXT, f"{value.reveal()}\0".encode("utf-16-le"))
+        self._changes = self._user.GetClipboardSequenceNumber()
+
+    def wait(self, seconds: float) -> bool:
+        time.sleep(seconds)
+        return True
+
+    def holds(self, fingerprint: ValueFingerprint) -> bool:
+        return bool(self._user.GetClipboardSequenceNumber() == self._changes)
+
+    def empty(self) -> None:
+        with self._open():
+            self._user.EmptyClipboard()
+
+    @contextmanager
+    def _open(self) -> Iterator[None]:
+        deadline = Deadline(_OPEN_TIMEOUT)
+        while not self._user.OpenClipboard(self._window):
+            if deadline.passed:
+                raise PlatformError("the clipboard is locked by another application", hint="try again")
+            time.sleep(_PAUSE)
+        try:
+            yield
+        finally:
+            self._user.CloseClipboard()
+
+    def _set(self, kind: int, data: bytes) -> None:
+        memory = self._kernel.GlobalAlloc(_MOVEABLE, len(data))
+        place = memory and self._kernel.GlobalLock(memory)
+        if place:
+            ctypes.memmove(place, data, len(data))
+            self._kernel.GlobalUnlock(memory)
+        if not (place and self._user.SetClipboardData(kind, memory)):  # which owns the memory from then on
+            raise PlatformError("the clipboard rejected the value")
+
+
+def _library(name: str) -> Any:
+    if sys.platform != "win32":
+        raise NotImplementedError
+    return ctypes.WinDLL(name, use_last_error=True)

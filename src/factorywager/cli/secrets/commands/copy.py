@@ -1,0 +1,28 @@
+"""Copy a secret to another name, service or store.
+
+The secret's history and expiry date are copied too, if the target store supports them.
+
+TARGET is a name or a reference such as `fw://SERVICE/NAME`. With `--to-service` or `--to-store`, omit TARGET to keep
+the same name. If the target already has a different value, you are asked before it is replaced; `--yes` skips the
+question.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...results import Result
+from ...session import Session
+from ..naming import resolve_for_reading
+from .relocation import RelocationOptions, relocate_secret
+
+if TYPE_CHECKING:
+    from .documents import Brought
+
+
+class Options(RelocationOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[Brought]:
+    return relocate_secret(session, options, resolve_for_reading(session, options.name))

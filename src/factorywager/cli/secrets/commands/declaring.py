@@ -1,0 +1,87 @@
+"""`PendingDeclaration`: adds a project's new secret to the manifest, so that `fw run` passes it to programs."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ....errors import FactoryWagerError
+from ....model.ref import entry_name, is_variable
+from ....model.standard_names import variable_for_name
+from ....project.manifest_file import find_nearest_manifest
+from ....project.permission_keeping import keep_permission
+from ...project import current
+from ..naming import find_named_declaration, is_typed_as_variable
+
+if TYPE_CHECKING:
+    from ....model import Ref
+    from ...session import Session
+
+
+class PendingDeclaration(NamedTuple):
+    """The declaration of a variable whose value is about to be stored.
+
+    Attributes:
+        variable: the one that programs get.
+        root: that of the project; ``None`` if the variable is not to be declared.
+        entry: the entry's name, if the variable does not lead to it.
+        profiles: the ones that the user has named.
+    """
+
+    variable: str
+    root: str | None
+    entry: str | None
+    profiles: Sequence[str] = ()
+
+    @classmethod
+    def plan(cls, session: Session, name: str, ref: Ref) -> PendingDeclaration | None:
+        """Return the declaration that a new secret needs, or ``None`` if it needs none.
+
+        At a terminal the user is asked. In a script, only a name that is written like a variable is declared.
+        """
+        manifest = current.manifest(session)
+        if name.startswith("fw://") or manifest is None or find_named_declaration(session, name) is not None:
+            return None
+        variable = name if is_typed_as_variable(name) else variable_for_name(ref.service, ref.name)
+        wanted = is_typed_as_variable(name)
+        if not (wanted or is_variable(variable)) or ref.service not in manifest.services:
+            return None
+        if session.at_terminal and not session.dry_run:
+            question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
+            wanted = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
+            if not wanted:
+                return None
+        root = current.project(session).root if wanted else None
+        return cls(
+            variable,
+            root,
+            None if ref.name in (variable, entry_name(variable)) else ref.name,
+            session.settings.profiles,
+        )
+
+    def apply(self, *, dry_run: bool) -> str:
+        """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
+        by_hand = f"run `fw add {self.variable}` so that `fw run` passes it to your app"
+        if self.root is None:
+            return by_hand
+        keys = {} if self.entry is None else {"name": self.entry}
+        try:
+            file = find_nearest_manifest(
+                os.path.realpath(os.curdir), self.root
+            )  # now: the value's prompt may have waited for long
+            with keep_permission(self.variable, self.profiles):
+                file.plan_declarations({self.variable: keys}).write(rehearse=dry_run)
+        except FactoryWagerError as error:
+            return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
+        return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.display_path}"
+
+
+def advise_sharing(session: Session, declaring: PendingDeclaration) -> list[str]:
+    """In a team project, the note that a new variable has a value only on this machine."""
+    if declaring.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
+        return []
+    return [
+        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw copy "
+        f"{declaring.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
+    ]

@@ -1,0 +1,128 @@
+"""Delete a secret and its previous versions.
+
+At a terminal you are asked to confirm, unless you pass `--yes`. Scripts are never asked. The command fails if the
+secret does not exist, and warns about files in which `fw import` or `fw migrate` wrote a reference to the secret.
+
+In the keyring and the vault, `fw restore` cannot bring a deleted secret back. The undo data of imports and rotations is
+kept, and some remote stores keep deleted secrets for a while; `fw purge` removes those too.
+
+In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
+still find a value, for example in the service shared by all projects, a warning says where.
+
+`--undeclare` also removes the variable and its broker rules from factorywager.toml, so that `fw run` no longer requires
+it. At a terminal, you are offered this when you delete the last value of a required variable.
+
+`fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
+`--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....migration.reference_warnings import warn_of_referring_files
+from ....model import Ref
+from ....model.ref import describe_store
+from ...options import ConfirmedOptions, InternalOptions, flag, optional
+from ...output import escape_text
+from ...results import Result
+from ...session import Session
+from ..labels import label_secret
+from ..naming import is_project_service, resolve_for_changing
+
+if TYPE_CHECKING:
+    from .documents import Deleted, DeletedService
+
+
+class Options(ConfirmedOptions, InternalOptions):
+    EXCLUSIVE = (("name", "all"), ("undeclare", "all"), ("undeclare", "service"))
+
+    name: str | None = optional("NAME", "name of the secret")
+    all: bool = flag("--all", help="delete every secret in the service that --service names")
+    missing_ok: bool = flag("--missing-ok", help="do not fail if the secret does not exist")
+    undeclare: bool = flag(
+        "--undeclare", help="also remove the variable from factorywager.toml, with or without a value"
+    )
+
+
+def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
+    if options.all:
+        return _delete_service(session, options)
+    if options.name is None:
+        raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
+    ref = resolve_for_changing(session, options.name)
+    is_project = is_project_service(session, ref.service)
+    undeclaring = None
+    if is_project or options.undeclare:
+        from .undeclaring import offer_declaration_removal, plan_declaration_removal
+
+        undeclaring = plan_declaration_removal(session, options.name) if options.undeclare else None
+    warn_of_referring_files(session, ref)
+    label = label_secret(session, ref)
+    if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
+        session.confirm(ref, f"Delete {escape_text(label)} from {describe_store(session.store)}?")
+    deleted = session.run(session.operations.delete(ref))
+    if not (deleted or options.missing_ok or options.undeclare):
+        raise session.operations.missing(ref, "; nothing was deleted")
+    if is_project or not (deleted and session.has_named_service):
+        from ..remaining_values import warn_if_value_remains
+
+        warn_if_value_remains(session, options.name, ref)
+    if is_project and undeclaring is None:
+        undeclaring = offer_declaration_removal(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+    result: Result[Deleted | DeletedService] = Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "deleted": deleted and not options.dry_run,
+            "dry_run": options.dry_run,
+        },
+        note=f"{options.tense('deleted', 'delete')} {label} from {describe_store(session.store)}"
+        if deleted
+        else f"{label} is not in {describe_store(session.store)}; nothing to delete",
+    )
+    if undeclaring is not None:
+        try:
+            result.notes = (*result.notes, *undeclaring.apply(session))
+        except FactoryWagerError as error:  # the report must still say that the value is gone
+            result.failure = error
+    return result
+
+
+def _delete_service(session: Session, options: Options) -> Result[Deleted | DeletedService]:
+    if not options.service:
+        raise ArgumentValueError("--all requires --service", hint="run `fw list --all` to see the services")
+    service, operations = session.service, session.operations
+    session.check_writable(service)
+    names = sorted({info.name for info in session.run(operations.list(service))})
+    place = f"{service} in {describe_store(session.store)}"
+    if not names and not options.missing_ok:
+        raise NotFoundError(
+            f"no secrets in {place}; nothing was deleted", hint="run `fw list --all` to see the services"
+        )
+    for name in names:
+        warn_of_referring_files(session, Ref(service, name))
+    if names and not (options.yes or options.dry_run):
+        listed = escape_text(f"{_count(names)} of {place}: {', '.join(names)}")
+        if not session.at_terminal:
+            raise ArgumentValueError(f"this would delete {listed}", hint="add --yes to confirm")
+        session.confirm(Ref(service, names[0]), f"Delete {listed}?")
+    deleted: list[str] = []
+    failure = None
+    try:
+        for name in names:
+            session.run(operations.delete(Ref(service, name)))
+            deleted.append(name)
+    except FactoryWagerError as error:
+        failure = error
+    return Result(
+        lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
+        note=f"{options.tense('deleted', 'delete')} {_count(deleted)} of {place}: {', '.join(deleted) or 'none'}",
+        failure=failure,
+    )
+
+
+def _count(names: list[str]) -> str:
+    return f"{len(names)} secret{'' if len(names) == 1 else 's'}"

@@ -1,0 +1,199 @@
+"""The documents of the commands for entries."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, NotRequired, TypedDict, get_args
+
+from ...schemas import DryRun, Moment, Schema
+
+Writer = Literal["python-keyring", "keytar", "go-keyring", "keyring-rs"]
+
+
+class Stored(TypedDict):
+    """One entry that was stored."""
+
+    service: str
+    name: str
+    store: str
+    stored: bool
+    dry_run: DryRun
+    value: NotRequired[Annotated[str, Schema(description="the generated value, with `set --generate --show`")]]
+
+
+class StoredMany(TypedDict):
+    """Several entries that were stored."""
+
+    service: str
+    store: str
+    stored: list[str]
+    dry_run: DryRun
+
+
+class Value(TypedDict):
+    """One entry with its value."""
+
+    service: str
+    name: str
+    store: str
+    value: str
+    source: NotRequired[Annotated[str, Schema(description="for a project's variable, where the value came from")]]
+
+
+class Copied(TypedDict):
+    """One entry whose value is on the clipboard."""
+
+    service: str
+    name: str
+    store: str
+    cleared: Annotated[int | None, Schema(description="seconds until the clipboard is cleared, or null for never")]
+
+
+class OneTimeCode(TypedDict):
+    """The current code of one entry."""
+
+    service: str
+    name: str
+    store: str
+    code: str
+    valid: Annotated[int, Schema(description="seconds until the code expires")]
+
+
+class EntryPlace(TypedDict):
+    """The place of an entry."""
+
+    service: str
+    name: str
+    store: str
+
+
+class Brought(TypedDict):
+    """An entry that was copied or renamed."""
+
+    source: EntryPlace
+    target: EntryPlace
+    lost: Annotated[list[str], Schema(description="data that the target store does not support")]
+    dry_run: DryRun
+
+
+Outcome = Literal["stored", "deleted", "unchanged"]
+
+
+class Edited(TypedDict):
+    """The outcome of editing one entry."""
+
+    service: str
+    name: str
+    store: str
+    outcome: Outcome
+    dry_run: DryRun
+
+
+class Deleted(TypedDict):
+    service: str
+    name: str
+    store: str
+    deleted: bool
+    dry_run: DryRun
+
+
+class DeletedService(TypedDict):
+    """The secrets that `delete --all` has deleted, or would delete in a dry run."""
+
+    service: str
+    store: str
+    names: list[str]
+    dry_run: DryRun
+
+
+class Database(TypedDict):
+    host: str
+    port: str
+    user: str
+    password: str
+    database: str
+
+
+class DatabaseUrl(TypedDict):
+    url: Annotated[str, Schema(pattern="^postgresql://")]
+
+
+class SigningKey(TypedDict):
+    service: str
+    name: str
+    store: str
+    replaced: bool
+    dry_run: DryRun
+    value: NotRequired[Annotated[str, Schema(pattern="^[0-9a-f]{64}$", description="the key, with --show")]]
+
+
+class FoundEntry(TypedDict):
+    """One entry that was looked for."""
+
+    service: str
+    name: str
+    store: str
+    reference: Annotated[str, Schema(pattern="^fw://")]
+    created: Moment | None
+    modified: Moment | None
+    expires: Moment | None
+
+
+class Listed(TypedDict):
+    """One entry in a list."""
+
+    service: str
+    name: str
+    store: str
+    created: Moment | None
+    modified: Moment | None
+    expires: Moment | None
+    due: Annotated[Moment | None, Schema(description="when the manifest's rotation policy requires a new value")]
+    rotation: Annotated[str | None, Schema(description="the state of a rotation in progress")]
+    writer: NotRequired[
+        Annotated[
+            str,
+            Schema(
+                enum=["bun", *get_args(Writer)],
+                description="with --all-writers, the application that wrote the entry; bun means Bun or FactoryWager",
+            ),
+        ]
+    ]
+    value: NotRequired[
+        Annotated[str | None, Schema(description="the value, with --show; null if it is protected or not text")]
+    ]
+    protected: NotRequired[
+        Annotated[bool, Schema(description="in a project or with --show, true for a protected secret")]
+    ]
+    source: NotRequired[Annotated[str, Schema(description="for a project's variable in another source, its place")]]
+
+
+class Adopted(TypedDict):
+    """The outcome for one entry."""
+
+    service: str
+    name: str
+    writer: Writer
+    outcome: Annotated[
+        Literal["new", "conflict", "adopted", "unchanged", "empty", "not-written"],
+        Schema(
+            description="unchanged: the secret already has this value; empty: skipped; conflict: the secret, or "
+            "another application's entry with the same name, has a different value, so nothing was written; "
+            "not-written: an earlier step failed; new: would be copied (--dry-run)"
+        ),
+    ]
+    removed: Annotated[bool, Schema(description="whether the other application's entry was removed")]
+
+
+class NotAdopted(TypedDict):
+    """An entry of another program that stays there."""
+
+    service: str
+    writer: Writer
+    why: str
+
+
+class Adoptions(TypedDict):
+    store: str
+    dry_run: bool
+    entries: list[Adopted]
+    left: list[NotAdopted]

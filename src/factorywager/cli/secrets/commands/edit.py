@@ -1,0 +1,143 @@
+"""Edit a secret in your editor (`$VISUAL` or `$EDITOR`).
+
+The value is saved when the editor exits, if you changed it. If NAME does not exist, it is created. If you leave the
+file empty, you are asked whether to delete the secret.
+
+The temporary file is in an in-memory directory that only you can read. If none is available, as on Windows, you are
+asked before a private file on disk is used. vim, nano, emacs and VS Code are started with options that stop them from
+keeping their own copies.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ....errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
+from ....model import Ref, Secret
+from ....model.ref import describe_store
+from ....model.storable import require_storable
+from ....stores.store import Options as StoreOptions
+from ...disk_consent import confirm_disk
+from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
+from ...output import escape_text
+from ...project.current import team_manifest
+from ...results import Result
+from ...session import Session
+from ..declaration_rules import warn_if_invalid
+from ..editor import Editor
+from ..labels import label_secret
+from ..moving import EntryLocation, find_entry_info
+from ..naming import is_fixed_name, resolve_for_changing, resolve_for_storing
+from ..remaining_values import warn_if_unused, warn_if_value_remains
+
+if TYPE_CHECKING:
+    from .documents import Edited, Outcome
+
+
+class Options(ConfirmedOptions, InternalOptions):
+    name: str = argument("NAME", "name of the secret", read=parse_new_name)
+    allow_disk: bool = flag(
+        "--allow-disk",
+        help="use a private temporary file on disk if no in-memory directory is available, as on Windows",
+    )
+
+
+def run(session: Session, options: Options) -> Result[Edited]:
+    if session.settings.interactive is False:
+        raise InteractionNotAllowedError("cannot open an editor, because interactive input is disabled")
+    if session.in_project and team_manifest(session) is not None:
+        from ..team_changes import choose_session
+
+        session = choose_session(session, options.name)
+    ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
+    session.allow_protected([ref])
+
+    def confirm(reason: PlatformError) -> None:
+        reason.hint = "run `fw set NAME` to enter a new value at a prompt; you can paste several lines"
+        confirm_disk(session, escape_text(options.name), reason, is_allowed=options.allow_disk)
+
+    with closing(Editor(ref.name, os.environ, confirm)) as editor:  # it forks, so before a value is here
+        before = session.run(session.operations.get(ref))
+        if (
+            before is None
+            and session.shared_service
+            and session.run(session.operations.exists(Ref(session.shared_service, ref.name)))
+        ):
+            raise session.operations.missing(ref)  # the hint names the shared one, which a project does not change
+        text = b"" if before is None else bytes(before.bytes)
+        while True:
+            text = editor.edit(text)
+            try:
+                outcome = _store(session, options, ref, before, text)
+                break
+            except CanceledError:
+                raise
+            except FactoryWagerError as error:  # the text would be lost
+                if not session.at_terminal:
+                    raise
+                session.output.error(error)
+                if not session.prompts.confirm("Edit again?"):
+                    raise CanceledError("nothing was changed") from None
+    if outcome == "stored":
+        warn_if_unused(session, ref)
+    elif outcome == "deleted":
+        warn_if_value_remains(session, options.name, ref)
+    elif editor.was_quick:
+        session.output.warning(
+            f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
+            f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
+        )
+    past = {"stored": options.tense("stored", "store"), "deleted": options.tense("deleted", "delete")}
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "outcome": "unchanged" if options.dry_run else outcome,
+            "dry_run": options.dry_run,
+        },
+        note=f"{past[outcome]} {label_secret(session, ref)} in {describe_store(session.store)}"
+        if outcome in past
+        else f"{label_secret(session, ref)} is unchanged",
+    )
+
+
+def _store(session: Session, options: Options, ref: Ref, before: Secret | None, text: bytes) -> Outcome:
+    """Store what has changed; the expiry date stays.
+
+    Raises:
+        ArgumentValueError: it is no value.
+        ConflictError: another program has changed the entry meanwhile, and there is no terminal to ask at.
+        CanceledError: the answer was no.
+    """
+    after, operations = Secret(text), session.operations
+    if after == (before or Secret("")):
+        return "unchanged"
+    if not text and (session.at_terminal or options.yes):
+        session.confirm(
+            ref,
+            f"The file is empty. Delete {escape_text(label_secret(session, ref))} from "
+            f"{describe_store(session.store)}?",
+        )
+        session.run(operations.delete(ref))
+        return "deleted"
+    after = require_storable(after)
+    warn_if_invalid(session, ref, after)
+    now = session.run(operations.get(ref))
+    if now is None and session.unlocker.keys:  # it was protected, and has been deleted
+        operations = operations.protecting()
+    if now != before:
+        if not (session.at_terminal or options.yes):
+            raise operations.error(
+                ConflictError, "another process changed the secret while you were editing; your edit was not saved", ref
+            )
+        session.confirm(
+            ref,
+            f"Another process changed {escape_text(label_secret(session, ref))} while you were editing. "
+            "Overwrite its value?",
+        )
+    info = session.run(find_entry_info(EntryLocation(operations, ref)))
+    session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
+    return "stored"

@@ -1,0 +1,74 @@
+"""Print the stored database credentials as a table (with the password masked), as JSON or as a URL."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....api import database
+from ....errors import NotFoundError
+from ....model.secret import REDACTED
+from ...options import CommonOptions, flag
+from ...results import Result, Table
+from ...session import Session
+from .shortcuts import DATABASE_NAMES, find_shortcut_service
+
+if TYPE_CHECKING:
+    from .documents import Database, DatabaseUrl
+
+
+class Options(CommonOptions):
+    IGNORED = (("url", "show"),)
+
+    show: bool = flag("--show", help="show the password")
+    url: bool = flag("--url", help="print a postgresql:// URL, including the password")
+
+
+def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
+    session.tolerate_broken_manifest(DATABASE_NAMES)
+    session.allow_protected()
+    try:
+        service = find_shortcut_service(session, DATABASE_NAMES)
+        if service == session.shared_service and _read_variable(session, session.service, "DATABASE_PASSWORD"):
+            service = session.service  # the project has its own, for example in the team file
+        found = session.run(
+            database.load(session.operations, service, lambda name: _read_variable(session, service, name))
+        )
+    except NotFoundError as error:
+        from ..not_found_hints import improve_not_found_hint
+
+        improve_not_found_hint(session, error)
+        raise
+    if options.url:
+        url = found.url()
+        return Result(lambda: {"url": url.reveal()}, value=url)
+    password = found.password.reveal() if options.show else REDACTED
+    rows = [(field, password if field == "password" else str(value)) for field, value in found._asdict().items()]
+    return Result(lambda: _document(found), table=Table(("FIELD", "VALUE"), rows))
+
+
+def _read_variable(session: Session, service: str, name: str) -> str | None:
+    """A part from the project's other sources or its dotenv file, if `service` is one of the project's."""
+    from ....project.outcome import reveal_and_wipe
+    from ...project import current
+
+    manifest = current.manifest(session)
+    if manifest is None or service not in manifest.services:
+        return None
+    resolver = current.resolver(session)
+    declaration = manifest.declarations.get(name)
+    if declaration is None or not declaration.reaches("get"):
+        return reveal_and_wipe(session.run(resolver.read_settings([name]))).get(name)
+    outcomes = session.run(resolver.resolve_all([name]))
+    if (error := outcomes[name].error) is not None:
+        raise error
+    return reveal_and_wipe(outcomes).get(name)
+
+
+def _document(found: database.DatabaseCredentials) -> Database:
+    return {
+        "host": found.host,
+        "port": found.port,
+        "user": found.user,
+        "password": found.password.reveal(),
+        "database": found.database,
+    }

@@ -1,0 +1,29 @@
+"""Print the token that `fw store-token` stored, for example for `TOKEN=$(fw get-token)`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import NotFoundError
+from ....model import standard_names
+from ...results import Result
+from ...session import Session
+from .get import ValueOptions, find_value, output_value
+
+if TYPE_CHECKING:
+    from .documents import Copied, Value
+
+
+class Options(ValueOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[Value | Copied]:
+    name = standard_names.API_TOKEN
+    try:
+        found = find_value(session, name)
+    except NotFoundError as error:
+        if error.name in (name, None):
+            error.hint = "run `fw store-token` to store a token"
+        raise
+    return output_value(session, found, options)

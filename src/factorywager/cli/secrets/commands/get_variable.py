@@ -1,0 +1,104 @@
+"""`get` in a project: a variable has the value that `run` delivers, wherever that comes from."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ....errors import AccessDeniedError, NotFoundError
+from ....model import Ref
+from ....model.ref import entry_name
+from ....model.reference import Reference
+from ....model.settings import FORWARDED
+from ...project import current
+from .. import naming
+from .get import ReadValue, read_entry
+
+if TYPE_CHECKING:
+    from ....project.manifest.compiled import Declaration
+    from ....project.resolver import Resolver
+    from ...session import Session
+
+
+def find_in_project(session: Session, name: str, version: int | None) -> ReadValue:
+    """The value that a name means in the current project; see `get.find_value`."""
+    declaration, missing = naming.find_named_declaration(session, name), None
+    try:
+        own = naming.find_entry(session, name)
+    except AccessDeniedError:
+        if session.store != FORWARDED or version is not None or declaration is None or declaration.delivery == "never":
+            raise
+        own = None  # the entry is held back if the value came from elsewhere, such as the team file
+    if version is None and declaration is not None and declaration.delivery != "never":
+        try:
+            if own is None or not _is_delivered_as_stored(session, name, declaration, own):
+                return _deliver(session, current.resolver(session), declaration, own)
+        except NotFoundError as error:
+            missing = error
+    if own is not None:
+        return read_entry(session, Reference(own), version)
+    if version is None and declaration is None and (found := _find_undeclared(session, name)) is not None:
+        return found
+    if (shared := naming.find_shared(session, name)) is not None:
+        return read_entry(session, Reference(shared), version)
+    raise missing or session.operations.missing(session.ref(name))
+
+
+def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, own: Ref) -> bool:
+    """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
+    manifest = current.project(session).manifest
+    if not declaration.table.keys().isdisjoint(("line", "field", "encoding", "expand")):
+        return name == declaration.table.get("name") != entry_name(declaration.variable)  # the whole entry is meant
+    if session.options.store is not None and session.store != FORWARDED:
+        return True
+    kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
+    is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, own.name)
+    return is_first and session.store != FORWARDED
+
+
+def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own: Ref | None = None) -> ReadValue:
+    """A variable's value, from wherever `run` would take it.
+
+    Args:
+        own: its entry, which is printed in place of the caller's variable, and if `run` would reject its value.
+
+    Raises:
+        NotFoundError: it has no value.
+    """
+    outcomes = session.run(resolver.resolve_all([declaration.variable]))
+    outcome = outcomes[declaration.variable]
+    is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
+    if own is not None and (is_callers or outcome.status == "invalid"):
+        return read_entry(session, Reference(own))
+    resolver.require(outcomes)
+    if outcome.value is None:
+        raise NotFoundError(
+            f"the optional variable {declaration.variable} is not set",
+            hint=f"run `fw set {declaration.variable}{session.profile_option}` to store a value",
+        )
+    return ReadValue(own or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or "")
+
+
+def _find_undeclared(session: Session, name: str) -> ReadValue | None:
+    """A variable of a monorepo's app, or a setting that `import` left in the project's dotenv file."""
+    from ....model.standard_names import variable_for_name
+
+    if (manifest := naming.find_manifest(session)) is None:
+        return None
+    variables = list(dict.fromkeys((name, variable_for_name(manifest.service, name))))
+    for variable in variables:
+        members = naming.list_members(session, variable)
+        if len(members) > 1:
+            folders = ", ".join(os.path.relpath(each.directory) for each in members)
+            raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
+        for member in members:
+            with closing(current.create_resolver(session, member)) as resolver:
+                if (declaration := member.manifest.declarations[variable]).delivery != "never":
+                    return _deliver(session, resolver, declaration)
+    resolver = current.resolver(session)
+    for outcome in session.run(resolver.read_settings(variables)).values():
+        resolver.require({outcome.name: outcome})
+        if outcome.value is not None:
+            return ReadValue(Ref(manifest.service, name), outcome.value, outcome.source)
+    return None

@@ -1,0 +1,345 @@
+"""List secrets with their dates. Values are only shown with `--show`, and protected values never.
+
+In a project, the project's secrets are listed first, followed by those shared by all projects. That includes the
+variables that `fw run` takes from the team file or another source, unless you pass `--store`. A note names the other
+profiles and apps that have values, and the command fails if it cannot read a source.
+
+At a terminal, a project's secrets appear under their variable names; piped output, `--names` and `--json` use the
+stored names. PATTERN matches either.
+
+The table also shows rotations in progress and the date when each secret is due for rotation.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ....errors import CorruptError, FactoryWagerError, NotFoundError, UnavailableError
+from ....model import Foreign, Info, Ref, Secret
+from ....model.home import records_home
+from ....model.named_tuple import NamedTuple
+from ....project.location import get_current_directory, may_have_project
+from ...options import InternalOptions, flag, optional
+from ...output import STDOUT, escape_text
+from ...results import Result, Table
+from ...session import Session
+from ...times import format_age, format_iso, format_local
+from ..naming import find_manifest, find_variable, match_name, open_for_hints
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ....addons.rotation.status import RotationStatus
+    from ....project.inventory import Inventory, ValueLocation
+    from .documents import Listed
+
+_OWN_WRITER = "bun"  # Bun and this library write the same form; nothing distinguishes one's entries from the other's
+
+
+class Options(InternalOptions):
+    EXCLUSIVE = (
+        ("names", "count"),
+        ("names", "show"),
+        ("names", "json"),
+        ("count", "show"),
+        ("count", "json"),
+    )
+    IGNORED = (("all", "service"),)
+
+    pattern: str | None = optional("PATTERN", "list only matching names; * and ? are wildcards")
+    all: bool = flag("--all", help="list the secrets of all services")
+    all_writers: bool = flag(
+        "--all-writers", help="include entries written by other applications, and show which application wrote each"
+    )
+    names: bool = flag("--names", help="print only the names, one per line (with --all: SERVICE/NAME)")
+    count: bool = flag("--count", help="print only the number of secrets")
+    show: bool = flag("--show", help="show the values")
+
+
+class _Row(NamedTuple):
+    """One entry, ours or another program's.
+
+    Attributes:
+        value: its text; ``None`` if it is not text, or is gone by now.
+        is_protected: whether it is known to be protected.
+        status: of its rotation; ``None`` if there is none.
+        place: for a project's variable that is not in the store in use.
+    """
+
+    entry: Info | Foreign
+    value: str | None
+    is_protected: bool = False
+    status: RotationStatus | None = None
+    place: ValueLocation | None = None
+
+    @property
+    def writer(self) -> str:
+        return self.entry.writer if isinstance(self.entry, Foreign) else _OWN_WRITER
+
+    @property
+    def expires(self) -> datetime | None:
+        return None if isinstance(self.entry, Foreign) else self.entry.expires
+
+
+def run(session: Session, options: Options) -> Result[list[Listed]]:
+    session.tolerate_broken_manifest()
+    services = (
+        (None,)
+        if options.all
+        else session.services
+        if session.shared_service is None
+        else (*session.services, session.shared_service)
+    )
+    rows = _list_rows(session, options, services)
+    inventory = None if options.all or options.store else _take_inventory(session, options)
+    failure = None if inventory is None else _report_failures(session, inventory)
+    if inventory is not None:
+        rows = _add_places(session, options, rows, inventory)
+    if options.count:
+        return Result(text=str(len(rows)), failure=failure)
+    if options.names:
+        return Result(text="\n".join(_name(row, options) for row in rows) if rows else None, failure=failure)
+    statuses = _read_rotation_statuses(
+        session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None]
+    )
+    rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
+    like = f" matching {options.pattern}" if options.pattern else ""
+    whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
+    notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
+    if inventory is not None and (unlisted := _list_other_profiles(inventory)):
+        notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
+    elif not (rows or options.all):
+        from ..not_found_hints import find_legacy_service, format_service_hint, list_foreign_entries, list_quietly
+
+        if (own := find_legacy_service(session)) is not None:
+            notes.append(format_service_hint(own))
+        elif not options.all_writers and list_foreign_entries(session):
+            notes.append(
+                "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
+                "adopt`"
+            )
+        elif list_quietly(session):
+            notes.append("run `fw list --all` to see the secrets in other services")
+    return Result(
+        lambda: [_document(options, row) for row in rows],
+        table=_table(session, options, rows) if rows else None,
+        note=notes,
+        failure=failure,
+    )
+
+
+def _take_inventory(session: Session, options: Options) -> Inventory | None:
+    if find_manifest(session) is None:
+        return None
+    from ....project.inventory import take_inventory
+    from ...project import current
+
+    if options.count or options.names:
+        return session.run(take_inventory(current.resolver(session), everywhere=False))
+    return current.find_inventory(session)
+
+
+def _report_failures(session: Session, inventory: Inventory) -> FactoryWagerError | None:
+    """Warn of each source that could not be read. Returns an error if the list lacks what one of them has."""
+    failures = {(place.source.name if place.source else place.description): place for place in inventory.failures[::-1]}
+    for name, place in failures.items():
+        session.output.warning(f"could not read {name}: {place.error}")
+    error = next((place.error for place in inventory.failures if place.is_selected), None)
+    return error and type(error)("the list may be incomplete", hint=error.hint or "run `fw check` for details")
+
+
+def _add_places(session: Session, options: Options, rows: list[_Row], inventory: Inventory) -> list[_Row]:
+    """Mark the protected secrets, and list each variable from its strongest store, or else from its source."""
+    chosen: dict[str, ValueLocation] = {}
+    for place in sorted(inventory.places, key=lambda place: (place.ref is None, not place.is_used)):
+        if place.is_selected and place.error is None:
+            chosen.setdefault(place.variable, place)
+    added: dict[str, _Row] = {}
+    for place in chosen.values():
+        info = place.info or Info(session.service, place.declaration.entry, place.kind)
+        is_listed = place.operations is not None and place.operations.name == session.store
+        if not (is_listed and info.service in session.services) and _matches_pattern(session, info, options):
+            value = _read_place(session, inventory, place) if options.show and not place.is_protected else None
+            added.setdefault(info.name, _Row(info, value, place.is_protected, place=place))
+    protected: set[Ref] = set()
+    for service in {row.entry.service for row in rows}:
+        with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
+            protected.update(
+                Ref(service, name) for name in session.run(open_for_hints(session).find_protected(service))
+            )
+    kept = [
+        row._replace(is_protected=row.is_protected or (row.entry.service, row.entry.name) in protected)
+        for row in rows
+        if row.entry.name not in added or isinstance(row.entry, Foreign)
+    ]
+    return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared_service)
+
+
+def _read_place(session: Session, inventory: Inventory, place: ValueLocation) -> str | None:
+    try:
+        secret = session.run(inventory.read_value(place))
+    except FactoryWagerError as error:
+        session.output.warning(f"{place.variable}: {error}")
+        return None
+    return None if secret is None else _reveal_text(session, session.service, place.declaration.entry, secret)
+
+
+def _list_other_profiles(inventory: Inventory) -> list[str]:
+    """The other profiles and apps that have values of their own."""
+    here = inventory.resolvers[0].project.directory
+    others = (place.resolver for place in inventory.places if not place.is_selected and place.ref is not None)
+    return list(
+        dict.fromkeys(
+            f"the profile {each.manifest.profiles[-1]}"
+            if each.project.directory == here
+            else os.path.relpath(each.project.directory)
+            for each in others
+        )
+    )
+
+
+def _list_rows(session: Session, options: Options, services: Sequence[str | None]) -> list[_Row]:
+    """The entries of these services; one whose name an earlier service has is hidden by that one, as for `get`."""
+    infos: list[Info] = []
+    for service in services:
+        there = {info.name for info in infos}
+        found = session.run(session.operations.list(service))
+        infos += [info for info in found if _matches_pattern(session, info, options) and info.name not in there]
+    rows = _read_rows(session, infos) if options.show else [_Row(info, None) for info in infos]
+    if options.all_writers:
+        operations = session.operations
+        for entry in (each for name in services for each in session.run(operations.list_foreign(name, nameless=True))):
+            if not _matches_pattern(session, entry, options):
+                continue
+            rows.append(_Row(entry, _foreign_value(session, entry) if options.show else None))
+        rows.sort(key=lambda row: (row.entry.service, row.entry.name, row.writer))
+    return rows
+
+
+def _read_rotation_statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatus]:
+    """The states of their rotations.  This never prompts, and its failures hide no entries."""
+    has_project = may_have_project(get_current_directory())
+    try:
+        has_rotations = os.path.isdir(records_home("rotations", session.store))
+    except UnavailableError:
+        has_rotations = False
+    if not infos or not (has_project or has_rotations):
+        return {}
+    from ....addons.rotation.status import read_rotation_statuses
+    from ...project import current
+
+    operations = session.operations.internally("rotations")
+    operations.interactive = False
+    try:
+        try:
+            resolver = current.resolver(session) if has_project else None
+        except NotFoundError:
+            resolver = None
+        return session.run(read_rotation_statuses(operations, infos, resolver))
+    except FactoryWagerError as error:
+        session.output.warning(f"cannot show rotation status: {error}")
+        return {}
+
+
+def _matches_pattern(session: Session, entry: Info | Foreign, options: Options) -> bool:
+    return options.pattern is None or match_name(session, options.pattern, Ref(entry.service, entry.name))
+
+
+def _name(row: _Row, options: Options) -> str:
+    return escape_text(f"{row.entry.service}/{row.entry.name}" if options.all else row.entry.name)
+
+
+def _read_rows(session: Session, infos: list[Info]) -> list[_Row]:
+    found: dict[tuple[str, str], str | None] = {}
+    protected: set[tuple[str, str]] = set()
+    for service in {info.service for info in infos}:
+        names = [info.name for info in infos if info.service == service]
+        values = session.run(session.operations.get_readable(service, names))
+        for name, error in values.unreadable.items():
+            if error.is_protected:
+                protected.add((service, name))
+            else:
+                session.output.warning(str(error))
+        for name, secret in values.items():
+            found[service, name] = _reveal_text(session, service, name, secret)
+    return [_Row(info, found.get((info.service, info.name)), (info.service, info.name) in protected) for info in infos]
+
+
+def _foreign_value(session: Session, entry: Foreign) -> str | None:
+    try:
+        secret = session.run(session.operations.get_foreign(entry))
+    except CorruptError as error:
+        session.output.warning(str(error))
+        return None
+    return None if secret is None else _reveal_text(session, entry.service, entry.name, secret)
+
+
+def _reveal_text(session: Session, service: str, name: str, secret: Secret) -> str | None:
+    try:
+        return secret.reveal()
+    except CorruptError as error:
+        session.output.warning(f"{service}/{name}: {error}")
+        return None
+    finally:
+        secret.wipe()
+
+
+def _document(options: Options, row: _Row) -> Listed:
+    document: Listed = {
+        "service": row.entry.service,
+        "name": row.entry.name,
+        "store": row.entry.store,
+        "created": format_iso(row.entry.created),
+        "modified": format_iso(row.entry.modified),
+        "expires": format_iso(row.expires),
+        "due": format_iso(row.status and row.status.due),
+        "rotation": row.status and row.status.state,
+    }
+    if options.all_writers:
+        document["writer"] = row.writer
+    if options.show:
+        document["value"] = row.value
+    if row.is_protected:
+        document["protected"] = True
+    if row.place is not None:
+        document["source"] = row.place.description
+    return document
+
+
+def _label_entry(session: Session, options: Options, row: _Row) -> str:
+    """The variable's name in a table at a terminal; scripts get the stored name."""
+    entry = row.entry
+    if options.json or isinstance(entry, Foreign) or not os.isatty(STDOUT):
+        return entry.name
+    return (row.place.variable if row.place else find_variable(session, Ref(entry.service, entry.name))) or entry.name
+
+
+def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
+    columns = {"NAME": [_label_entry(session, options, row) for row in rows]}
+    if options.all or {row.entry.service for row in rows} != {session.service}:
+        columns = {"SERVICE": [row.entry.service for row in rows]} | columns
+    if options.all_writers:
+        columns["WRITER"] = [row.writer for row in rows]
+    columns["MODIFIED"] = [format_local(row.entry.modified) for row in rows]
+    columns["AGE"] = [format_age(row.entry.modified or row.entry.created) for row in rows]
+    columns["EXPIRES"] = [format_local(row.expires) for row in rows]
+    if any(row.place for row in rows):
+        columns["SOURCE"] = [row.entry.store for row in rows]
+    if any(row.is_protected for row in rows) and not options.show:
+        columns["PROTECTED"] = ["yes" if row.is_protected else "-" for row in rows]
+    if any(row.status for row in rows):
+        columns["ROTATION"] = [_format_rotation(row.status) for row in rows]
+    if options.show:
+        columns["VALUE"] = ["(protected)" if row.is_protected else row.value or "?" for row in rows]
+    spare = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
+    return Table(list(columns), list(zip(*columns.values(), strict=True)), spare)
+
+
+def _format_rotation(status: RotationStatus | None) -> str:
+    """``draining``, or the date from which on it is due."""
+    if status is None:
+        return "-"
+    return status.state or f"due {format_local(status.due)}"

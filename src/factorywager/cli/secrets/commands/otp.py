@@ -1,0 +1,53 @@
+"""Print the current one-time code (TOTP) for two-factor authentication, like an authenticator app.
+
+The secret must contain the `otpauth://` URL from the site's QR code, or the base32 setup key shown next to the code.
+Steam's codes are supported too. At a terminal, a note shows how long the code remains valid.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from typing import TYPE_CHECKING
+
+from ....errors import CorruptError
+from ....formats.one_time import MIN_SEED_LENGTH, OneTimeCodes
+from ....model import Secret
+from ...options import ClipboardOptions, argument
+from ...results import Result
+from ...session import Session
+from ..labels import label_secret
+from .get import find_value
+
+if TYPE_CHECKING:
+    from .documents import Copied, OneTimeCode
+
+
+class Options(ClipboardOptions):
+    name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
+
+
+def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
+    ref, secret, _ = find_value(session, options.name)
+    try:
+        codes = OneTimeCodes.read(secret.reveal())
+    except CorruptError as error:
+        error.store, error.service, error.name = session.store, *ref
+        raise
+    finally:
+        secret.wipe()
+    if len(codes.secret) < MIN_SEED_LENGTH:
+        session.output.warning(
+            f"{label_secret(session, ref)} is too short for a setup key; if it is a password, this code is meaningless"
+        )
+    now = time.time()
+    code, left = codes.at(now), codes.period - int(now) % codes.period
+    if options.copies:
+        from .copying import copy_secret
+
+        return copy_secret(session, ref, Secret(code), options, "the one-time code for ")
+    return Result(
+        lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": left},
+        text=code,
+        note=f"valid for {left} seconds" if os.isatty(2) else (),
+    )

@@ -1,0 +1,59 @@
+"""Delete a secret, its history and its undo data, and list the places where the value may still exist.
+
+Some remote stores (AWS, Azure, OpenBao) can recover a secret after `fw delete`, but not after `fw purge`. Purging also
+removes the undo data that imports, rotations, syncs and integrations keep for the secret. Those imports, rotations and
+syncs can no longer be undone.
+
+To find plaintext copies, run `fw scan` first: it cannot search for a value that has been purged.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....migration.reference_warnings import warn_of_referring_files
+from ....model.ref import describe_store
+from ...options import ConfirmedOptions, argument
+from ...output import escape_text
+from ...results import Result
+from ...session import Session
+from ..declaration_rules import warn_if_required
+from ..labels import label_secret
+from ..naming import resolve_for_changing
+from ..purging import PURGE_LIMITATIONS, purge
+from ..remaining_values import warn_if_value_remains
+
+if TYPE_CHECKING:
+    from ...history.commands.documents import Purged
+
+
+class Options(ConfirmedOptions):
+    name: str = argument("NAME", "name of the secret")
+
+
+def run(session: Session, options: Options) -> Result[Purged]:
+    ref = resolve_for_changing(session, options.name)
+    warn_if_required(session, ref)
+    warn_of_referring_files(session, ref, purging=True)
+    label = label_secret(session, ref)
+    if session.may_confirm(ref):
+        session.confirm(
+            ref, f"Permanently delete {escape_text(label)} and its history? `fw scan` will no longer find copies of it."
+        )
+    purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
+    warn_if_value_remains(session, options.name, ref)
+    runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
+    versions = f"{purged.versions} version{'' if purged.versions == 1 else 's'}"
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "versions": purged.versions,
+            "runs": dict(purged.runs),
+            "unreached": list(PURGE_LIMITATIONS),
+            "dry_run": options.dry_run,
+        },
+        text="\n".join(["Not removed:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
+        answer=f"{options.tense('removed', 'remove')} {label} from {describe_store(session.store)}: {versions}{runs}",
+    )

@@ -1,0 +1,292 @@
+"""The shared implementation of `fw copy` and `fw rename`: find the target, confirm, copy, and warn about
+the old name.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError, CanceledError, ConflictError
+from ....middleware.verbs.protecting import can_protect
+from ....migration.reference_warnings import warn_of_referring_files
+from ....model import Ref
+from ....model.ref import describe_store, entry_name, is_reserved, is_variable
+from ....model.reference import Reference, format_reference, is_reference, parse
+from ....model.secret import is_protected
+from ....operations.limits import PlannedEntry, require_fit
+from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
+from ...output import escape_text
+from ...results import Result
+from ..labels import label_secret
+from ..moving import (
+    EntryLocation,
+    SourceEntry,
+    copy_leak_records,
+    copy_protection_key,
+    fit_to_store,
+    read_source_entry,
+    remove_source,
+    write_entry_copy,
+)
+from ..naming import (
+    find_entry,
+    find_project,
+    format_command_argument,
+    is_project_service,
+    list_declarations,
+    resolve_for_storing,
+)
+from ..remaining_values import create_reported_set, warn_if_unused
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...session import Session
+    from ..protecting import ProtectionPlan
+    from .documents import Brought, EntryPlace
+
+
+class RelocationOptions(ConfirmedOptions):
+    """The options of `copy` and `rename`."""
+
+    name: str = argument("NAME", "name of the secret")
+    target: str | None = optional("TARGET", "new name, or an fw:// reference", read=parse_new_name)
+    to_service: str | None = option("--to-service", "SERVICE", "destination service")
+    to_store: str | None = option("--to-store", "STORE", "destination store")
+
+
+def relocate_secret(
+    session: Session, options: RelocationOptions, source: Ref, *, removes: bool = False
+) -> Result[Brought]:
+    """Copy an entry to the place that the options name.
+
+    Args:
+        removes: whether the entry is deleted afterwards.
+
+    Raises:
+        ArgumentValueError: it would stay where it is, or belongs to this program itself.
+        ConflictError: another value is there, and there is no terminal to ask at.
+        CanceledError: the answer was no.
+    """
+    old = EntryLocation(session.operations.declared() if session.in_project else session.operations, source)
+    if is_reserved(source.service):
+        raise old.operations.error(
+            ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
+        )
+    new = _resolve_target(session, options, old, removes=removes)
+    source_entry: SourceEntry | None = None
+    try:
+        session.run(new.operations.exists(new.ref))  # which also gives the store its name
+        if new.ref == old.ref and new.operations.name == old.operations.name:
+            raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
+        if removes:
+            _require_lasting(session, new)
+        if session.run(old.operations.find_protected(source.service, [source.name])):
+            _require_protection(session, old, new)
+            session.allow_protected([source])
+        source_entry = session.run(read_source_entry(old))
+        session.run(
+            require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, source_entry.value)], _advise_target)
+        )
+        kept, lost = session.run(fit_to_store(source_entry, new.operations))
+        runs = _describe_affected_runs(session, old, new) if removes else []
+        exposed = _plan_target(session, new) if source_entry.is_protected else None
+        _confirm_losses(session, options, new, source_entry, lost if removes else [], exposed)
+        if options.dry_run:
+            _dry_run(session, old, new, source_entry, removes=removes)
+        else:
+            if source_entry.is_protected:
+                _prepare_target(session, old, new, exposed)
+            session.run(write_entry_copy(kept, new))
+            session.run(copy_leak_records(old, new))
+            if removes:
+                session.run(remove_source(old, source_entry, new))
+    finally:
+        if source_entry is not None:
+            source_entry.wipe()
+        if new.operations is not old.operations:
+            new.operations.close()
+    session.get_cached(create_reported_set).update((each.operations.name, each.ref) for each in (old, new))
+    _warn_of_stale_references(session, old, new, removes=removes)
+    verb = ("renamed", "rename") if removes else ("copied", "copy")
+    without = f", without {' and '.join(lost)}" if lost else ""
+    return Result(
+        lambda: {
+            "source": _describe_location(old),
+            "target": _describe_location(new),
+            "lost": lost,
+            "dry_run": options.dry_run,
+        },
+        note=[f"{options.tense(*verb)} {_describe_move(session, old, new)}{without}", *runs],
+    )
+
+
+def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
+    if old.operations.name != new.operations.name:
+        return f"{old} to {new}"
+    return (
+        f"{label_secret(session, old.ref)} to {label_secret(session, new.ref)} in {describe_store(new.operations.name)}"
+    )
+
+
+def _resolve_target(
+    session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool
+) -> EntryLocation:
+    """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
+    text, provider = options.target, None
+    if text is None and options.to_service is None and options.to_store is None:
+        raise ArgumentValueError("missing destination: specify TARGET, --to-service or --to-store")
+    if text is not None and is_reference(text):
+        reference = parse(text)
+        ref, provider = reference.ref, reference.provider
+        if reference != Reference(ref, provider) or options.to_service or (provider and options.to_store):
+            raise ArgumentValueError(
+                "a TARGET reference cannot have ?version= or ?field=, or be combined with an option that also sets "
+                "its service or store"
+            )
+    else:
+        service = old.ref.service if removes or text is None else session.service
+        ref = Ref.of(options.to_service or service, text or old.ref.name)
+    store = options.to_store or provider
+    target_session = session if store is None else session.switch_store(store, session.open_store(store))
+    if is_project_service(session, ref.service):
+        found = (
+            find_entry(target_session, format_reference(ref), reading=False)
+            if text is None
+            else resolve_for_storing(target_session, format_reference(ref))
+        )
+        is_respelled = (
+            removes and target_session is session and found == old.ref and not session.in_project
+        )  # leaves no twin
+        ref = ref if found is None or is_respelled else found
+    return EntryLocation(old.operations if store is None else target_session.operations, ref)
+
+
+def _advise_target(*_: object) -> str:
+    return "choose another name, or a store without this limit, such as `--to-store vault`"
+
+
+def _require_lasting(session: Session, new: EntryLocation) -> None:
+    """Reject a provider that says it forgets its entries.  The session itself rejects the memory store."""
+    if not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
+        raise ArgumentValueError(
+            f"the {new.operations.name} store is discarded when this command exits; nothing was changed",
+            hint="choose another store with --to-store",
+        )
+
+
+def _require_protection(session: Session, old: EntryLocation, new: EntryLocation) -> None:
+    """Reject a target store in which a protected value would be readable."""
+    if not can_protect(new.operations.name):
+        raise old.operations.error(
+            ArgumentValueError,
+            f"the secret is protected, which the {new.operations.name} store does not support; nothing was changed",
+            old.ref,
+            hint="to store it there unprotected, first run `fw protect --undo "
+            f"{format_command_argument(session, old.ref)}`",
+        )
+
+
+def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
+    """Return the plan to protect a target that exists: its versions may equal the protected value."""
+    from ..protecting import plan_protection
+
+    if not session.run(new.operations.exists(new.ref)):
+        return None
+    plan = session.run(plan_protection(new.operations, new.ref))
+    return plan if plan.readable else None
+
+
+def _prepare_target(session: Session, old: EntryLocation, new: EntryLocation, exposed: ProtectionPlan | None) -> None:
+    from ..protecting import protect_entry
+
+    session.run(copy_protection_key(old, new))
+    if exposed is not None:
+        session.run(protect_entry(new.operations, exposed))
+
+
+def _describe_affected_runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
+    """Notes on runs that know the entry by its old name.
+
+    Raises:
+        ConflictError: one of them is not finished.
+    """
+    from ..purging import count_undoable_runs
+
+    found = session.run(count_undoable_runs(session.operations, old.ref))
+    if not found:
+        return []
+    kinds = " or ".join("imports or migrations" if name == "migrations" else name for name in found)
+    target = label_secret(session, new.ref) if new.operations.name == old.operations.name else str(new)
+    return [f"undoing earlier {kinds} will not affect {target}"]
+
+
+def _confirm_losses(
+    session: Session,
+    options: RelocationOptions,
+    new: EntryLocation,
+    source_entry: SourceEntry,
+    lost: Sequence[str],
+    exposed: ProtectionPlan | None,
+) -> None:
+    """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
+    present = session.run((new.operations if source_entry.is_protected else new.operations.stored()).get(new.ref))
+    reasons = []
+    if present is not None:
+        if present != source_entry.value:
+            reasons.append(f"{escape_text(str(new))} already has a different value")
+        present.wipe()
+    if exposed is not None and (exposed.versions or exposed.runs):
+        reasons.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
+    if lost and any(is_protected(each.value) for each in source_entry.former):
+        reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
+    elif lost:
+        reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
+    if not reasons or options.yes:
+        return
+    if not session.at_terminal:
+        raise new.operations.error(
+            ConflictError, f"{'; '.join(reasons)}; nothing was changed", hint="add --yes to continue anyway"
+        )
+    if not options.dry_run and not session.prompts.confirm(f"{'; '.join(reasons)}. Continue?"):
+        raise new.operations.error(CanceledError, "nothing was changed", new.ref)
+
+
+def _dry_run(
+    session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, removes: bool
+) -> None:
+    from ....model import Secret
+
+    session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
+    if removes:
+        session.run(old.operations.delete(old.ref))
+
+
+def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLocation, *, removes: bool) -> None:
+    """Name the places that the user has to change."""
+    if is_same_store := new.operations.name == old.operations.name:
+        warn_if_unused(session, new.ref)
+    if not removes:
+        return
+    reference = format_reference(new.ref, None if is_same_store else new.operations.name)
+    warn_of_referring_files(session, old.ref, instead=reference)
+    if (project := find_project(session, old.ref.service)) is None:
+        return
+    manifest = project.manifest
+    for declaration in list_declarations(session, old.ref):
+        if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_same_store:
+            continue
+        places = manifest.services_of(declaration.variable)
+        near = new.ref.service in places and is_same_store
+        key = f'name = "{new.ref.name}"' if near else f'from = "{reference}"'
+        variable = declaration.variable
+        advice = f"add {key} to its declaration"
+        renamed = new.ref.name.upper().replace("-", "_")
+        is_free = is_variable(renamed) and entry_name(renamed) == new.ref.name and renamed not in manifest.declarations
+        if near and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.table:
+            advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
+        session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
+
+
+def _describe_location(place: EntryLocation) -> EntryPlace:
+    return {"service": place.ref.service, "name": place.ref.name, "store": place.operations.name}

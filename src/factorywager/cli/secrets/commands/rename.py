@@ -1,0 +1,27 @@
+"""Rename a secret, or move it to another service or store, with its history and expiry date.
+
+TARGET is a name or a reference such as `fw://SERVICE/NAME`. You can omit it with `--to-service` or `--to-store`.
+
+The new secret is written and verified before the old one is deleted. If the command is interrupted, both may exist;
+run it again to finish. You get a warning if the manifest, or a file edited by `fw migrate`, still uses the old name.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...results import Result
+from ...session import Session
+from ..naming import resolve_for_changing
+from .relocation import RelocationOptions, relocate_secret
+
+if TYPE_CHECKING:
+    from .documents import Brought
+
+
+class Options(RelocationOptions):
+    pass
+
+
+def run(session: Session, options: Options) -> Result[Brought]:
+    return relocate_secret(session, options, resolve_for_changing(session, options.name), removes=True)

@@ -1,0 +1,131 @@
+"""Store a secret.
+
+Omit VALUE to type or paste the value at a hidden prompt, or to pipe it in (one trailing newline is removed). At a
+terminal you are asked before a different value is replaced, unless you pass `--yes`.
+
+`--generate` creates a random value, and VALUE is then its length, for example `fw set NAME --generate 24`. The
+manifest can define the format. Add `--show` to print the new value, or `--copy` to copy it to the clipboard. If
+the secret is a password followed by fields such as `login:` or by an `otpauth://` URL, as in pass, only the first line
+is replaced. Use `--lines` to choose.
+
+In a project, NAME can be a variable such as API_TOKEN, which `fw run` then passes to your app. A new variable is added
+to factorywager.toml; at a terminal you are asked first. Use `--service` to store the secret elsewhere, for example in
+the service shared by all projects (`com.factorywager.cli`).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....model import Secret
+from ....model.ref import describe_store
+from ....stores.store import Options as StoreOptions
+from ...options import (
+    ClipboardOptions,
+    ConfirmedOptions,
+    InternalOptions,
+    argument,
+    flag,
+    option,
+    optional,
+    parse_new_name,
+)
+from ...results import Result
+from ...session import Session
+from ...terminal.secret_input import read_secret
+from ...times import parse_future_time
+from ..labels import label_secret
+from ..naming import find_project, find_variable, resolve_for_storing
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ....model import Ref
+    from .documents import Stored
+
+
+class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
+    EXCLUSIVE = (("symbols", "words"), ("show", "copy"), ("show", "clear"), ("show", "dry_run"))
+
+    name: str = argument("NAME", "name of the secret", read=parse_new_name)
+    value: str | None = optional("VALUE", "the value (- reads standard input), or its length with --generate")
+    generate: bool = flag("--generate", help="generate a random value (default: 32 letters and digits)")
+    symbols: str | None = option(
+        "--symbols", "WHICH", "generate a value that includes symbols: all, or the characters to use"
+    )
+    words: str | None = option("--words", "NUMBER", "generate a passphrase of NUMBER English words")
+    lines: str | None = option(
+        "--lines", "WHICH", "replace the first line or all lines with the generated value", choices=("first", "all")
+    )
+    show: bool = flag("--show", help="print the generated value")
+    expires: datetime | None = option(
+        "--expires",
+        "WHEN",
+        "expiry date, or a duration such as 90d or 12h; reading an expired secret prints a warning",
+        read=parse_future_time,
+    )
+
+    @property
+    def generates(self) -> bool:
+        """Whether the value is random."""
+        return self.generate or self.symbols is not None or self.words is not None
+
+
+def run(session: Session, options: Options) -> Result[Stored]:
+    ref = resolve_for_storing(session, options.name)
+    if not session.in_project:
+        return _store_or_generate(session, options, ref, options.value)
+    from .declaring import PendingDeclaration, advise_sharing
+
+    # the hidden prompt comes first, so that no secret is pasted where it is visible
+    value = options.value if _may_generate(options) else _read(session, options.value, ref)
+    declaring = PendingDeclaration.plan(session, options.name, ref)
+    result = _store_or_generate(session, options, ref, value)
+    if declaring is not None:
+        result.notes = (*result.notes, declaring.apply(dry_run=options.dry_run), *advise_sharing(session, declaring))
+    return result
+
+
+def _may_generate(options: Options) -> bool:
+    return options.generates or options.copies or options.show or options.lines is not None
+
+
+def _store_or_generate(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[Stored]:
+    if _may_generate(options):
+        from .generated import store_generated
+
+        return store_generated(session, options, ref)
+    return store_value(session, options, ref, value, options.expires)
+
+
+def _read(session: Session, given: str | None, ref: Ref) -> Secret:
+    return read_secret(session, given, f"Value for {find_variable(session, ref) or ref.name}")
+
+
+def store_value(
+    session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
+) -> Result[Stored]:
+    """Store one value, wherever it comes from."""
+    value = given if isinstance(given, Secret) else _read(session, given, ref)
+    has_manifest = find_project(session, ref.service) is not None
+    if has_manifest:
+        from ..declaration_rules import warn_if_invalid
+
+        warn_if_invalid(session, ref, value)
+    session.confirm_replacing({ref: value})
+    operations = session.operations.declared() if session.in_project or has_manifest else session.operations
+    session.run(operations.set(ref, value, StoreOptions(expires=expires)))
+    if has_manifest:
+        from ..remaining_values import warn_if_unused
+
+        warn_if_unused(session, ref)
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "stored": not options.dry_run,
+            "dry_run": options.dry_run,
+        },
+        note=f"{options.tense('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
+    )

@@ -1,0 +1,36 @@
+"""Choose the service for the secrets with fixed names: the API token, the signing key and the database credentials."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from ....model import standard_names
+from ..naming import select_service
+
+if TYPE_CHECKING:
+    from ...session import Session
+
+
+DATABASE_NAMES: Final = (*standard_names.DATABASE, *standard_names.MIGRATED_DATABASE)
+
+
+def find_shortcut_service(session: Session, names: Sequence[str]) -> str:
+    """The project's service if it has one of these entries, else the one that all projects share.
+
+    So a command finds what another one has stored, and what `migrate` has moved.
+    """
+    if not session.in_project or session.shared_service is None:
+        return session.service
+    for service in session.services:
+        found = session.run(session.operations.locked().get_readable(service, list(names)))
+        for value in found.values():
+            value.wipe()
+        if found or found.unreadable:
+            return service
+    return session.shared_service
+
+
+def choose_service_to_write(session: Session, names: Sequence[str]) -> str:
+    """`find_shortcut_service`, but never that of an inherited profile."""
+    return select_service(session, find_shortcut_service(session, names))

@@ -1,0 +1,79 @@
+"""Store database credentials (host, port, user, password and database), atomically if the store supports it.
+
+Instead of five arguments you can pass one URL, `postgresql://USER:PASSWORD@HOST:PORT/DATABASE`, as printed by
+`fw get-db --url`. Use `-` as HOST to read the URL from standard input, or as PASSWORD to read the password.
+
+At a terminal you are prompted for missing arguments, and asked before different values are replaced unless you pass
+`--yes`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....api import database
+from ....errors import ArgumentValueError
+from ....model import Ref, Secret, standard_names
+from ....model.ref import describe_store
+from ...options import ConfirmedOptions, optional
+from ...results import Result
+from ...session import Session
+from ...terminal.secret_input import read_secret
+from .shortcuts import DATABASE_NAMES, choose_service_to_write
+
+if TYPE_CHECKING:
+    from .documents import StoredMany
+
+
+class Options(ConfirmedOptions):
+    host: str | None = optional(
+        "HOST", "host name, IP address, Unix socket directory or URL; - reads a URL from standard input"
+    )
+    port: str | None = optional("PORT", "port number")
+    user: str | None = optional("USER", "user name")
+    password: str | None = optional("PASSWORD", "password; - reads standard input")
+    database: str | None = optional("DATABASE", "database name")
+
+
+def _read_credentials(session: Session, options: Options) -> database.DatabaseCredentials:
+    """The credentials from the arguments, and from the answers to questions about the rest."""
+    fields = {field: given for field in database.FIELDS if (given := getattr(options, field)) is not None}
+
+    def text(field: str, default: str | None = None) -> str:
+        given = fields.get(field)
+        return database.validate_field(
+            field, session.prompts.line(field.capitalize(), default) if given is None else given
+        )
+
+    host = text("host", "localhost")
+    if not (is_url := host == "-" or "://" in host):
+        fields["host"] = host
+    elif len(fields) > 1:
+        raise ArgumentValueError("a URL cannot be combined with other arguments")
+    else:
+        url = Secret(host) if options.host is None else read_secret(session, host, "URL")
+        fields = {"port": "5432"} | database.parse_url(url)
+    host, port, user, name = text("host", "localhost"), text("port", "5432"), text("user"), text("database")
+    if not is_url:
+        password = read_secret(session, options.password, "Password")
+    else:
+        password = Secret(fields["password"]) if "password" in fields else session.prompts.secret("Password")
+    return database.DatabaseCredentials(host, port, user, password, name)
+
+
+def run(session: Session, options: Options) -> Result[StoredMany]:
+    given = _read_credentials(session, options)
+    service = choose_service_to_write(session, DATABASE_NAMES)
+    session.confirm_replacing({Ref(service, key): value for key, value in given.values().items()})
+    session.run(database.store(session.operations, service, given))
+    names = list(standard_names.DATABASE)
+    return Result(
+        lambda: {
+            "service": service,
+            "store": session.store,
+            "stored": [] if options.dry_run else names,
+            "dry_run": options.dry_run,
+        },
+        note=f"{options.tense('stored', 'store')} {', '.join(names)} for service {service} in "
+        f"{describe_store(session.store)}",
+    )

@@ -1,0 +1,28 @@
+"""Store an API token as the secret `tier-api-token`.
+
+Omit TOKEN to type it at a hidden prompt or to pipe it in. At a terminal you are asked before a different token is
+replaced, unless you pass `--yes`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....model import standard_names
+from ...options import ConfirmedOptions, optional
+from ...results import Result
+from ...session import Session
+from ..naming import resolve_fixed_name
+from .set import store_value
+
+if TYPE_CHECKING:
+    from .documents import Stored
+
+
+class Options(ConfirmedOptions):
+    token: str | None = optional("TOKEN", "the token; - reads standard input")
+
+
+def run(session: Session, options: Options) -> Result[Stored]:
+    ref = resolve_fixed_name(session, standard_names.API_TOKEN)
+    return store_value(session, options, ref, options.token)

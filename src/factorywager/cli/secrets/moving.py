@@ -1,0 +1,202 @@
+"""Copy or move a secret to another name or store, with its history and dates if the stores keep them.
+
+The value is written, read back and compared before anything else happens, so it is never lost. Completed steps are
+skipped, so an interrupted call can be repeated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import ArgumentValueError, ConflictError, PlatformError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.operation import Verb
+from ...model.ref import PROTECTION, describe_store
+from ...model.secret import is_protected
+from ...operations.checked import overwrite
+from ...records import leaks
+from ...stores.abilities import Former, TakesHistory
+from ...stores.provider import is_native
+from ...stores.store import VERSIONS_KEPT, Options, Store, Terms
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ...model import Info
+    from ...operations import Operations
+
+
+class EntryLocation(NamedTuple):
+    """An entry, and the store in which it is."""
+
+    operations: Operations
+    ref: Ref
+
+    def __str__(self) -> str:
+        return f"{self.ref} in {describe_store(self.operations.name)}"
+
+
+class SourceEntry(NamedTuple):
+    """A secret with its previous versions and dates, as read from the source.
+
+    Attributes:
+        former: its previous versions, oldest first.
+        since: when the value was written; ``None`` if the store does not record that.
+        is_protected: whether the secret is protected. If so, all values here are decrypted. Otherwise a previous
+            version may still be in its encrypted form.
+    """
+
+    value: Secret
+    former: Sequence[Former]
+    since: datetime | None
+    expires: datetime | None
+    is_protected: bool = False
+
+    def wipe(self) -> None:
+        for value in (self.value, *(each.value for each in self.former)):
+            value.wipe()
+
+
+def read_source_entry(location: EntryLocation) -> Flow[SourceEntry]:
+    """Read an entry with all that is kept of it.
+
+    Raises:
+        NotFoundError: there is none.
+    """
+    stored = location._replace(operations=location.operations.stored())
+    value = yield from stored.operations.require(location.ref)
+    if protected := is_protected(value):
+        value = yield from location.operations.require(location.ref)
+    info = yield from find_entry_info(location)
+    former = yield from read_previous_versions(location if protected else stored)
+    return SourceEntry(value, former, info and info.modified, (info and info.expires) or value.expires, protected)
+
+
+def find_entry_info(location: EntryLocation) -> Flow[Info | None]:
+    """An entry's dates; ``None`` if there is no such entry, or the store lists nothing."""
+    operations, ref = location
+    try:
+        infos = yield from operations.list(ref.service)
+    except ArgumentValueError:
+        return None
+    return next((info for info in infos if info.name == ref.name), None)
+
+
+def read_previous_versions(location: EntryLocation) -> Flow[list[Former]]:
+    """The former values that are kept of an entry, the oldest first."""
+    operations, ref = location
+    found: list[Former] = []
+    try:
+        versions = yield from operations.versions(ref)
+    except ArgumentValueError:  # this store keeps none
+        return found
+    for version in versions:
+        if not version.current:
+            value = yield from operations.get_version(ref, version.number)
+            if value is not None:
+                found.append(Former(value, version.written))
+    return found
+
+
+def fit_to_store(source_entry: SourceEntry, operations: Operations) -> Flow[tuple[SourceEntry, list[str]]]:
+    """Return the part of a secret that a store can keep, and descriptions of what would be lost."""
+    store, lost = (yield from operations.serving(operations.terms())), []
+    readable = [each for each in source_entry.former if not is_protected(each.value)]
+    kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
+    if gone := len(source_entry.former) - len(kept):
+        lost.append(f"{gone} previous version{'' if gone == 1 else 's'}")
+        source_entry = source_entry._replace(former=kept)
+    if source_entry.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
+        lost.append("the expiry date")
+        source_entry = source_entry._replace(expires=None)
+    return source_entry, lost
+
+
+def write_entry_copy(source_entry: SourceEntry, location: EntryLocation) -> Flow[None]:
+    """Write a `SourceEntry` to a location, as far as its store supports that (see `fit_to_store`).
+
+    Raises:
+        PlatformError: the store does not return what was written.
+    """
+    ref = location.ref
+    # only a protected original has unlocked the key
+    operations = location.operations.protecting() if source_entry.is_protected else location.operations.stored()
+    location = EntryLocation(operations, ref)
+    present, info = (yield from operations.get(ref)), (yield from find_entry_info(location))
+    encrypts = source_entry.is_protected or (present is not None and is_protected(present))
+    if present is None or present != source_entry.value or (info is not None and info.expires != source_entry.expires):
+        yield from overwrite(operations, ref, source_entry.value, Options(expires=source_entry.expires))
+    if present is not None:
+        present.wipe()
+    store = yield from operations.serving(operations.terms())
+    if not _takes_history(store) or (source_entry.former and (yield from _has_versions(location, source_entry.former))):
+        return
+    former = [*source_entry.former]
+    for at, each in enumerate(former if encrypts else ()):
+        former[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
+
+    def inherit(store: Store, terms: Terms) -> Flow[None]:
+        assert isinstance(store, TakesHistory)
+        return store.inherit(ref, former, source_entry.since, terms)
+
+    yield from operations.administer(Verb.SET, inherit, *ref)
+    if former and not (yield from _has_versions(EntryLocation(operations.stored(), ref), former)):
+        raise operations.error(PlatformError, "the store did not save the previous versions; nothing was deleted", ref)
+
+
+def copy_protection_key(location: EntryLocation, copy: EntryLocation) -> Flow[None]:
+    """Give the copy's store the key of a protected entry, unless it has a key of its own."""
+    from ...middleware.protection.envelope import Envelope
+    from ...middleware.protection.keys import read_records
+
+    if not (yield from copy.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).active:
+        key_id = Envelope.parse((yield from location.operations.stored().require(location.ref))).key_id
+        record = (yield from location.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).find(key_id)
+        yield from overwrite(copy.operations.internally("the key for protected secrets"), record.ref, record.encode())
+
+
+def copy_leak_records(location: EntryLocation, copy: EntryLocation) -> Flow[None]:
+    """Mark the copy as leaked if the entry is: others have seen its value."""
+    known = [
+        leak for leak in (yield from leaks.list_leaks(location.operations)) if leak.ref == location.ref and leak.is_open
+    ]
+    for leak in known:
+        yield from leaks.record_leaks(copy.operations, {copy.ref: leak.where}, int(leak.found.timestamp()))
+
+
+def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: EntryLocation) -> Flow[None]:
+    """Delete an entry, whose value another one has.
+
+    Raises:
+        ConflictError: it has another value by now; both entries are there.
+    """
+    operations, ref = location
+    now = yield from operations.require(ref)
+    if now != source_entry.value:
+        raise operations.error(
+            ConflictError, f"the value changed during the move, so both this secret and {copy} were kept", ref
+        )
+    now.wipe()
+    yield from operations.delete(ref)
+    yield from leaks.move(operations, ref, copy.operations, copy.ref)
+    left = yield from copy.operations.stored().get(copy.ref)
+    if left is None:  # a store that takes the two names for one
+        operations = copy.operations.protecting() if source_entry.is_protected else copy.operations
+        yield from overwrite(operations, copy.ref, source_entry.value, Options(expires=source_entry.expires))
+    else:
+        left.wipe()
+
+
+def _takes_history(store: Store) -> bool:
+    return is_native(store.name) or isinstance(store, TakesHistory)
+
+
+def _has_versions(location: EntryLocation, former: Sequence[Former]) -> Flow[bool]:
+    """Whether these are the latest former values of an entry."""
+    found = yield from read_previous_versions(location)
+    same = [each.value for each in found[-len(former) :]] == [each.value for each in former]
+    for each in found:
+        each.value.wipe()
+    return same

@@ -1,0 +1,113 @@
+"""Hints for a secret that a command did not find: it may be in another service, or have a similar name."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...model import Ref
+from ...model.home import records_home
+from ...model.ref import entry_name, format_ref_arguments
+from ...model.settings import DEFAULT_SERVICE
+from ...project.location import get_current_directory
+from .naming import LOCAL_STORES, open_for_hints
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...errors import NotFoundError
+    from ...model import Foreign
+    from ..session import Session
+
+
+def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
+    """Give the error a better hint, if there is one, without a prompt."""
+    if error.service is None or error.service not in session.services:
+        return
+    own = find_legacy_service(session)
+    if error.name is None or session.store not in LOCAL_STORES:
+        error.hint = error.hint if own is None else format_service_hint(own)
+    elif own is not None and (near := _find_similar_name(session, own, error.name)) is not None:
+        error.hint = format_service_hint(own) + (f" and use the name {near}" if near != error.name else "")
+    elif (near := _find_similar_name(session, error.service, error.name)) == error.name:
+        return  # an earlier version is missing, or a part of the value
+    elif near == entry_name(error.name) or (near and _find_elsewhere(session, error.name) is None):
+        error.hint = f"did you mean {near}? {error.hint or ''}".rstrip()
+    elif (same := _find_elsewhere(session, error.name)) is not None:
+        error.hint = f"did you mean {format_ref_arguments(same)}?"
+    elif (
+        theirs := next((each for each in list_foreign_entries(session) if each.name == error.name), None)
+    ) is not None:
+        entry = format_ref_arguments(Ref(theirs.service, theirs.name))
+        error.hint = f"{theirs.writer} has an entry with this name; run `fw adopt {entry}` to copy it"
+
+
+def find_legacy_service(session: Session) -> str | None:
+    """The service of this folder's latest migration, which an earlier version made, if no service was named."""
+    if session.has_named_service or session.shared_service is not None:
+        return None
+    with suppress(FactoryWagerError):
+        if os.path.isdir(records_home("migrations", session.store)):
+            return _find_migrated_service(session)
+    return None
+
+
+def list_foreign_entries(session: Session) -> Sequence[Foreign]:
+    """The entries of other programs in this run's service, as far as they are known without a prompt."""
+    with suppress(FactoryWagerError):
+        return session.run(open_for_hints(session).list_foreign(session.service))
+    return ()
+
+
+def list_quietly(session: Session) -> Sequence[Ref] | None:
+    """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
+    return session.get_cached(_list_all)
+
+
+def _list_all(session: Session) -> Sequence[Ref] | None:
+    with suppress(FactoryWagerError):
+        if session.store in LOCAL_STORES:
+            return [Ref(info.service, info.name) for info in session.run(open_for_hints(session).list())]
+    return None
+
+
+def format_service_hint(own: str) -> str:
+    """The hint, or the note, that names that service."""
+    return f"this project's secrets are in another service; add `--service {own}`"
+
+
+def _find_migrated_service(session: Session) -> str | None:
+    import time
+
+    from ...migration.migrations import Migrator
+    from ...migration.project_services import ProjectServices
+
+    operations = session.operations.internally("migrations")
+    operations.interactive = False
+    migrations = Migrator(operations, session.open_store, int(time.time()))
+    try:
+        file = os.path.join(os.path.realpath(get_current_directory()), ".env")
+        earlier = ProjectServices.of([file], session.run(migrations.list_journals())).earlier
+    finally:
+        migrations.close()
+    return None if earlier == DEFAULT_SERVICE else earlier
+
+
+def _find_elsewhere(session: Session, name: str) -> Ref | None:
+    """The shared entry of this name, else the only one there is; it may be ``SERVICE/NAME``, as messages have it."""
+    found = [ref for ref in list_quietly(session) or () if name in (str(ref), ref.name) or entry_name(name) == ref.name]
+    common = [ref for ref in found if ref.service == session.shared_service]
+    return next(iter(common), found[0] if len(found) == 1 else None)
+
+
+def _find_similar_name(session: Session, service: str, name: str) -> str | None:
+    """An entry that `migrate` would have made of the variable ``name``, or one whose name is nearly the same."""
+    from ...model.standard_names import name_for_variable
+    from ...model.suggestions import suggest_name
+
+    names = [ref.name for ref in list_quietly(session) or () if ref.service == service]
+    wanted = name_for_variable(service, name)
+    same = [each for each in (name, wanted) if each in names]
+    return same[0] if same else suggest_name(wanted, names, cutoff=0.75)

@@ -1,0 +1,47 @@
+"""After a command has changed entries, tell the user where their old values remain."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...model.shell import quote_argument
+from ..project import current
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...model import Ref
+    from ..session import Session
+
+
+def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Name the copies in the team file (or in the user's store, if an entry is the team's), and the sync remotes.
+
+    Args:
+        changes: see `ChangeLog.entries`.
+    """
+    with suppress(FactoryWagerError):  # the changes themselves have succeeded
+        if current.team_manifest(session) is not None and not (session.dry_run and session.command.startswith("sync")):
+            from .team_changes import find_other_copies
+
+            if (other := find_other_copies(session)) is not None:
+                other.warn_of_changes(changes)
+    with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
+        _report_remotes(session, changes)
+
+
+def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Name the remotes that get the changes only with the next sync; none of them is contacted."""
+    manifest = current.manifest(session)
+    if manifest is None or session.dry_run or session.other_store is not None or session.command.startswith("sync"):
+        return
+    synced = (session.store, manifest.services[0])
+    deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
+    for name, remote in manifest.sync.items() if deletions else ():
+        if remote.get("direction") != "pull" and not (remote["store"] == "team" and manifest.reads_team):
+            verb, effect = ("plan", "to see what it still contains") if True in deletions else ("apply", "to update it")
+            session.output.note(
+                f"The remote {name} was not changed. Run `fw sync {verb} {quote_argument(name)}` {effect}."
+            )

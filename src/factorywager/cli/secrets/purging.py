@@ -1,0 +1,258 @@
+"""`purge`: remove a secret, its versions, and the copies in the undo data of imports, rotations and other runs."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from typing import Any, Final, NamedTuple
+
+from ...addons.integrations.setup.integrations import INTEGRATIONS
+from ...addons.rotation.record import JOURNAL_KIND as ROTATIONS
+from ...addons.sync.record import JOURNAL_KIND as SYNCS
+from ...errors import ArgumentValueError, ConflictError, PlatformError
+from ...flow import Flow
+from ...middleware.history import RECORD_KIND
+from ...middleware.offline import OfflineMiddleware
+from ...migration.notes import MIGRATIONS
+from ...model import Ref, Secret
+from ...model.home import records_home
+from ...model.secret import is_protected
+from ...operations import Operations
+from ...records import leaks
+from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
+from ...records.journal import Journal
+from ...records.reader import JournalKind, JournalReader
+from ...records.vaults import KeyStore, RecordVault
+from ...records.writer import JournalWriter
+
+JOURNAL_KINDS: Final[tuple[JournalKind[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS)
+
+PURGE_LIMITATIONS: Final = (
+    "the issuer still accepts the value until you revoke it",
+    "processes that have already read the value still have it",
+    "stores that you synced or copied the secret to still have it",
+    "existing backups of this machine still contain it",
+    "plaintext copies remain, and `fw scan` can no longer find them",
+    "the audit log keeps the secret's name, but never its value",
+)
+"""The places from which this program cannot remove a value."""
+
+
+class PurgeResult(NamedTuple):
+    """What a purge removed.
+
+    Attributes:
+        versions: how many versions the secret had.
+        runs: by journal kind, how many migrations, rotations, … held one of them. These can no longer be undone.
+    """
+
+    versions: int
+    runs: Mapping[str, int]
+
+
+class _MatchingJournals:
+    """The journals of one kind that hold a copy of a secret.
+
+    Attributes:
+        writer: holds the journals' lock; ``None`` while there is nothing to change.
+        journals: the runs that involve the secret or contain one of its values.
+    """
+
+    def __init__(self, operations: Operations, kind: JournalKind[Any]) -> None:
+        self.kind = kind
+        self.reader: JournalReader[Any] = JournalReader.of(operations, kind)
+        self.writer: JournalWriter[Any] | None = None
+        self.journals: list[Journal[Any]] = []
+
+    def close(self) -> None:
+        """Let other processes go on."""
+        self.reader.close()
+        if self.writer is not None:
+            self.writer.close()
+
+
+def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[PurgeResult]:
+    """Remove an entry with everything that this program keeps of it; what was interrupted can be repeated.
+
+    What is left of the records gets a new key; older copies of them open only with the store's own.
+
+    Args:
+        dry_run: find out only.
+
+    Raises:
+        NotFoundError: there is nothing of such an entry.
+        ConflictError: a migration or a rotation of it is not finished, and needs what it has kept.
+        DeadlineError: another process migrates, rotates or syncs, and did not end; nothing was changed.
+        PlatformError: former values could not be removed.
+
+    .. versionadded:: 1.4
+    """
+    operations = operations.stored()
+    values = yield from _read_all_values(operations, ref)
+    matches = [_MatchingJournals(operations, kind) for kind in JOURNAL_KINDS]
+    try:
+        for each in matches:
+            yield from _find_journals(operations, each, ref, values, dry_run=dry_run)
+        if not values and not any(each.journals for each in matches):
+            raise operations.missing(ref)
+        if not dry_run:
+            for each in matches:
+                if each.writer is not None and each.journals:
+                    yield from each.writer.drop_and_rekey(each.journals)
+            yield from leaks.forget(operations, ref)
+            yield from _forget_offline_copy(operations, ref)
+            # last: as long as the entry is there, the next call finds what has kept its values
+            yield from operations.delete(ref, for_good=True)
+            if (
+                yield from _has_any_value(operations, ref, values)
+            ):  # a deletion only warns of what its history has kept
+                raise operations.error(
+                    PlatformError, "some previous versions could not be removed", ref, hint="try again"
+                )
+            yield from renew_history(operations)
+    finally:
+        for value in values:
+            value.wipe()
+        for each in matches:
+            each.close()
+    return PurgeResult(len(values), {each.kind.name: len(each.journals) for each in matches if each.journals})
+
+
+def find_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+    """Return the IDs of the runs that `forget_runs` would drop, by room."""
+    return _visit_runs(operations, ref, values, dry_run=True)
+
+
+def forget_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+    """Drop the undo records that are about an entry or contain one of these values.
+
+    Raises:
+        ConflictError, DeadlineError: as `purge`.
+    """
+    return _visit_runs(operations, ref, values, dry_run=False)
+
+
+def _visit_runs(
+    operations: Operations, ref: Ref, values: Sequence[Secret], *, dry_run: bool
+) -> Flow[dict[str, list[str]]]:
+    found = {}
+    for kind in JOURNAL_KINDS if values else (INTEGRATIONS,):  # the others encrypt what they keep of a protected entry
+        with closing(_MatchingJournals(operations, kind)) as matching:
+            yield from _find_journals(operations, matching, ref, values, dry_run=dry_run)
+            if matching.journals:
+                found[kind.name] = [journal.identity for journal in matching.journals]
+                if matching.writer is not None:
+                    yield from matching.writer.drop_and_rekey(matching.journals)
+    return found
+
+
+def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
+    """The numbers of migrations, rotations, … of an entry that can still be undone, by room.
+
+    Raises:
+        ConflictError: one of them is not finished.
+
+    .. versionadded:: 1.4
+    """
+    found: dict[str, int] = {}
+    for kind in JOURNAL_KINDS:
+        matching = _MatchingJournals(operations, kind)
+        try:
+            journals = yield from matching.reader.journals()
+            journals = [
+                each for each in journals if mentions_secret(kind.name, map(kind.codec.encode, each.items), ref)
+            ]
+        finally:
+            matching.close()
+        for journal in journals:
+            _require_finished(operations, kind, journal, ref)
+        if journals:
+            found[kind.name] = len(journals)
+    return found
+
+
+def _require_finished(operations: Operations, kind: JournalKind[Any], journal: Journal[Any], ref: Ref) -> None:
+    if journal.unfinished:
+        raise operations.error(
+            ConflictError,
+            f"an unfinished {kind.one} still holds a value of this secret",
+            ref,
+            hint=f"resume or undo the {kind.one} first",
+        )
+
+
+def _read_all_values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
+    """Every value of the entry that is kept."""
+    found = []
+    try:
+        versions = yield from operations.versions(ref)
+    except ArgumentValueError:  # this store keeps none
+        value = yield from operations.get(ref)
+        return [] if value is None else [value]
+    for version in versions:
+        value = yield from operations.get_version(ref, version.number)
+        if value is not None:
+            found.append(value)
+    return found
+
+
+def _has_any_value(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[bool]:
+    """Whether the entry has one of these values; another program may have stored a new one by now."""
+    left = yield from _read_all_values(operations, ref)
+    try:
+        return any(value in values for value in left)
+    finally:
+        for value in left:
+            value.wipe()
+
+
+def _find_journals(
+    operations: Operations, matching: _MatchingJournals, ref: Ref, values: Sequence[Secret], *, dry_run: bool
+) -> Flow[None]:
+    """Find the runs of a room that are about the entry, or have kept one of its values.
+
+    Until it is closed, no other process begins, resumes or undoes one.
+    """
+    journals = yield from matching.reader.journals()
+    if journals and not dry_run:
+        matching.writer = yield from matching.reader.open_writer()
+        journals = yield from matching.writer.drop_expired(int(time.time()))
+    search = ValueSearch(bytes(value.bytes) for value in values if journals and not is_protected(value))
+    for journal in journals:
+        items = [matching.kind.codec.encode(item) for item in journal.items]
+        if not mentions_secret(matching.kind.name, items, ref):
+            held = yield from matching.reader.read_all_saved(journal)
+            has_moved = matching.kind is INTEGRATIONS and has_moved_login(items, held, ref)
+            if not has_moved and not search.occurs_in(held.values()):
+                continue
+        _require_finished(operations, matching.kind, journal, ref)
+        matching.journals.append(journal)
+
+
+def contains_value(value: Secret, held: bytes) -> bool:
+    """Return whether a value that is long enough to be recognized occurs in ``held``."""
+    with value.bytes as view:
+        return len(view) >= MIN_SEARCH_LENGTH and bytes(view) in held
+
+
+def renew_history(operations: Operations) -> Flow[None]:
+    """A new key for the former values of other entries, if there are any."""
+    history_vault = RecordVault(
+        records_home(RECORD_KIND, operations.name), KeyStore(operations), "previous versions", "they are lost"
+    )
+    try:
+        yield from history_vault.rekey(operations.terms())
+    finally:
+        history_vault.close()
+
+
+def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
+    """Remove it from the offline copy of a server, whether or not that is in use now."""
+    offline, terms = OfflineMiddleware(0, serves=False), operations.terms()
+    try:
+        copy = offline.copy((yield from operations.serving(terms)), terms)
+        if copy is not None:
+            yield from copy.forget(ref.service, [ref.name], terms, renewing=True)
+    finally:
+        offline.close()

@@ -1,0 +1,228 @@
+"""Changes to a secret that the team file also has: update the other copy, or name it.
+
+A rotation invalidates the old value, so it updates every copy of it.  Any other change may be meant for one
+machine, so it leaves the other copy as it is, and prints the command that changes it.
+"""
+
+from __future__ import annotations
+
+import copy
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import FactoryWagerError, UnavailableError
+from ...model import Ref, Secret
+from ...model.settings import Settings
+from ...project.known_copies import mark_written
+from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from ...project.team_file import list_team_entries
+from ...stores.store import Options as StoreOptions
+from ...stores.team import storage
+from ...stores.team.file import FILE, STORE
+from ..project import current
+from .naming import find_named_declaration
+from .remaining_values import create_reported_set
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ...project.manifest.compiled import Manifest
+    from ..session import Session
+
+# These write to the shared service unless the user's own store has their entries in the project's.
+_SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
+
+
+class TeamCopyUpdater:
+    """Updates or reports the copies in the other store: the team file, or with ``--store team`` the user's.
+
+    Attributes:
+        in_team: whether the command works on the team file.
+        operations: the other store.
+    """
+
+    def __init__(self, session: Session, manifest: Manifest) -> None:
+        self._session = session
+        self.in_team = session.settings.store == STORE
+        settings = Settings.current() if self.in_team else session.settings
+        self._opened = session.open_store(settings.store if self.in_team else STORE)
+        own, team = (self._opened, session.operations) if self.in_team else (session.operations, self._opened)
+        self._copies = copies = TeamCopies(manifest, own, team, settings.named_store)
+        self._here, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
+
+    def close(self) -> None:
+        self._opened.close()
+
+    @property
+    def place(self) -> str:
+        """The other store, for messages."""
+        return self._describe(self.operations)
+
+    def warn(self, ref: Ref, *, deleted: bool = False) -> None:
+        """Warn if the other store keeps a value that this entry no longer has."""
+        if (pair := self._copies.find_pair(ref, in_team=self.in_team)) is not None:
+            self._compare({pair: deleted}, in_team=self.in_team)
+
+    def warn_of_changes(self, changes: Mapping[tuple[str, Ref], bool]) -> None:
+        """Warn of each copy that keeps a value that its changed entry no longer has.
+
+        Args:
+            changes: see `ChangeLog.entries`.
+        """
+        changed: dict[bool, dict[EntryPair, bool]] = {False: {}, True: {}}  # by whether the team's entry changed
+        for (store, ref), is_deleted in changes.items():
+            if (pair := self._find_pair(store, ref)) is not None:
+                changed[store == STORE][pair] = is_deleted
+        own, team = changed[False], changed[True]
+        if not self._session.dry_run:
+            mark_written(self._copies.own.name, (pair.own for pair in own))
+        self._compare(own, in_team=False)
+        self._compare({pair: gone for pair, gone in team.items() if pair not in own}, in_team=True)
+
+    def _find_pair(self, store: str, ref: Ref) -> EntryPair | None:
+        session, copies = self._session, self._copies
+        if store == STORE:
+            return copies.find_pair(ref, in_team=True)
+        if store != copies.own.name:
+            return None
+        if session.command in _SHORTCUTS and session.in_project and ref.service == session.shared_service:
+            pair = copies.find_pair(Ref(session.service, ref.name), in_team=False)
+            return pair and pair._replace(own=ref)
+        return copies.find_pair(ref, in_team=False)
+
+    def _compare(self, pairs: Mapping[EntryPair, bool], *, in_team: bool) -> None:
+        """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
+        session, copies = self._session, self._copies
+        here, there = (copies.team, copies.own) if in_team else (copies.own, copies.team)
+        refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
+        named = session.get_cached(create_reported_set)
+        old: dict[Ref, Secret | None] = {}
+        new: dict[Ref, Secret | None] = {}
+        try:
+            old = session.run(read_entries(there, (other for _, other in refs.values())))
+            if not session.dry_run:
+                new = session.run(read_entries(here, (ref for ref, other in refs.values() if other in old)))
+            same = {
+                pair
+                for pair, (ref, other) in refs.items()
+                if ref in new and (new[ref] == old[other] or {(here.name, ref), (there.name, other)} <= named)
+            }  # `copy` has named both; its target cannot be read if it is protected
+            stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
+        except FactoryWagerError as error:
+            if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
+                names = ", ".join(pair.name for pair in pairs)
+                session.output.warning(
+                    f"{self._describe(there)} may still have the old value of {names}: {error.message}"
+                )
+            return
+        finally:
+            wipe_entries(old)
+            wipe_entries(new)
+        session.run(copies.record_copies(same))
+        for pair in stale:
+            if (there.name, refs[pair][1]) not in named:
+                session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
+
+    def _advise(self, pair: EntryPair, *, in_team: bool, deleted: bool) -> str:
+        copies = self._copies
+        place = self._describe(copies.own if in_team else copies.team)
+        has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
+        commit = "" if in_team else " and commit the file"
+        if deleted:
+            command = copies.format_delete_command(pair, in_team=not in_team)
+            is_undo = self._session.command in ("import", "migrate")  # then the dotenv file has the value again
+            use = "" if is_undo else ", so `fw run` will still use it"
+            return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
+        use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
+        if in_team and self._session.run(copies.is_outdated(pair)):
+            use = ""
+        command = copies.format_copy_command(
+            pair, to_team=not in_team, is_protected=self._session.run(copies.is_protected(pair))
+        )
+        which = "the old" if self._session.dry_run else "a different"
+        return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
+
+    @staticmethod
+    def _describe(operations: Operations) -> str:
+        return FILE if operations.name == STORE else f"your {operations.name} store"
+
+    @contextmanager
+    def mirror_changes(self) -> Iterator[None]:
+        """Give each copy the value that its entry gets in this block, if both had the same one before."""
+        session = self._session
+        found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
+        pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
+        here = self._here.stored()  # the block may unlock a protected value
+        before = session.run(read_entries(here, pairs))
+        try:
+            yield
+        finally:  # a rotation that fails halfway may have stored its new value
+            after: dict[Ref, Secret | None] = {}
+            try:
+                after = session.run(read_entries(here, before))
+            except FactoryWagerError as error:
+                session.output.warning(
+                    f"{self.place} was not updated: {error.message}; run `fw check` to compare your store with the "
+                    f"team file"
+                )
+            for ref, new in after.items():
+                if new is not None and new != before[ref]:
+                    self._update(pairs[ref], before[ref], new)
+            wipe_entries(before)
+            wipe_entries(after)
+
+    def _update(self, pair: EntryPair, old: Secret | None, new: Secret) -> None:
+        session, (ref, other) = self._session, self._split(pair)
+        with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
+            there = session.run(read_entries(self.operations, [other]))
+            plain = None if old is None else session.run(self._here.decrypt(ref, old))
+            is_copy = plain is not None and there.get(other) == plain
+            wipe_entries({other: plain})
+            wipe_entries(there)
+            if is_copy:
+                value = session.run(self._here.decrypt(ref, new))
+                session.run(self.operations.set(other, value, StoreOptions(expires=new.expires)))
+                session.output.note(
+                    f"Also updated {pair.name} in "
+                    f"{self.place}.{'' if self.in_team else ' Commit the file to share the change.'}"
+                )
+
+    def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
+        """The entry in the command's store, and the other one."""
+        return (pair.team, pair.own) if self.in_team else (pair.own, pair.team)
+
+
+def find_other_copies(session: Session) -> TeamCopyUpdater | None:
+    """The other copies; ``None`` unless the project reads a team file, and the user has a store besides it."""
+    return session.get_cached(_open_other_copies)
+
+
+def _open_other_copies(session: Session) -> TeamCopyUpdater | None:
+    manifest = current.team_manifest(session) if session.may_have_copies else None
+    if manifest is None or not os.path.lexists(storage.find("")):
+        return None
+    own_store = (Settings.current() if session.settings.store == STORE else session.settings).store
+    return None if own_store.partition("://")[0] == STORE else TeamCopyUpdater(session, manifest)
+
+
+def choose_session(session: Session, name: str) -> Session:
+    """A session on the team file if only that has the variable, and the user has named no store; else this one."""
+    declaration = find_named_declaration(session, name)
+    if declaration is None or session.options.store is not None or find_other_copies(session) is None:
+        return session
+    from ...project.inventory import take_inventory
+
+    resolver = current.resolver(session)
+    places = session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
+    kinds = {resolver.manifest.sources[each.source.name]["kind"] for each in places if each.source is not None}
+    if STORE not in kinds or "store" in kinds:
+        return session
+    session.output.note(f"{declaration.variable} is stored in {FILE}. Commit that file after it changes.")
+    return session.get_cached(_open_team_session)
+
+
+def _open_team_session(session: Session) -> Session:
+    options = copy.copy(session.options)
+    options.store = STORE
+    return type(session)(session.command, options, session.output, alone=session.ends_process)

@@ -1,0 +1,45 @@
+"""Resolve a conflict in the team file by keeping one member's value.
+
+A secret with conflicting values cannot be read until the conflict is resolved. You can also resolve it by storing a
+new value with `fw set`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....model.ref import format_ref_arguments
+from ...options import DryRunOptions, argument
+from ...results import Result
+from ...session import Session
+from .. import current
+
+if TYPE_CHECKING:
+    from ...secrets.commands.documents import Stored
+
+
+class Options(DryRunOptions):
+    name: str = argument("NAME", "name of the secret")
+    member: str = argument("MEMBER", "the member whose value to keep")
+
+
+def run(session: Session, options: Options) -> Result[Stored]:
+    ref, team = session.ref_to_write(options.name), current.team(session)
+    exposed = session.run(team.status()).exposed
+    session.run(team.choose(ref, options.member))
+    notes = [f"{options.tense('kept', 'keep')} {options.member}'s value of {ref}"]
+    if ref in exposed:
+        notes.append(
+            "a removed member may know this value; replace it with `fw rotate --store team "
+            f"{format_ref_arguments(ref)} --leaked`"
+        )
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": "team",
+            "stored": not options.dry_run,
+            "dry_run": options.dry_run,
+        },
+        note=notes,
+    )

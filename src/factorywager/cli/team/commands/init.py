@@ -1,0 +1,60 @@
+"""Create a team file with you as its first member.
+
+The file is `factorywager.team` in the current directory. If the directory has a manifest, it is updated so that
+`fw run`, `fw check` and `fw setup` read the team file. Commit both files.
+
+Use `fw team add` to give others access, and `--store team` to read and write the shared secrets.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from ....errors import FactoryWagerError, NotFoundError
+from ....model.ref import validate_name
+from ...options import DryRunOptions, argument
+from ...project import current
+from ...results import Result
+from ...session import Session
+from .. import current as team_admin
+
+if TYPE_CHECKING:
+    from .documents import TeamBegun
+
+
+class Options(DryRunOptions):
+    name: str = argument("NAME", "your member name")
+
+
+def run(session: Session, options: Options) -> Result[TeamBegun]:
+    name = validate_name(options.name)
+    session.run(team_admin.team(session).init(name))
+    notes = [f"{options.tense('created', 'create')} a team with {name} as its first member"]
+    return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
+
+
+def _connect(session: Session, options: Options) -> Iterator[str]:
+    """Have the project here read the team's file."""
+    from ....project.team_file import connect_team_file
+    from ....project.trust import Trust
+
+    try:
+        if current.project(session).manifest.reads_team:
+            return
+        was_allowed = Trust().is_allowed(current.project(session))
+        changed = connect_team_file(os.path.realpath(os.curdir), rehearse=options.dry_run)
+        if was_allowed and not options.dry_run:  # these lines are its user's own
+            Trust().allow(current.load_project(session, session.settings.profiles))
+    except NotFoundError:
+        if os.path.lexists(".env"):
+            yield "run `fw import --store team` to move the secrets from .env to the team file"
+        else:
+            yield "run `fw init` to create a manifest that uses the team file"
+    except FactoryWagerError as error:  # the team is there, and its name must not be given again
+        yield f"could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}"
+    else:
+        yield f"{options.tense('updated', 'update')} {changed} to use the team file"
+        if not options.dry_run:
+            yield "run `fw allow`, then `fw sync apply`, to copy the project's secrets to the team file"

@@ -1,0 +1,54 @@
+"""The team's file that a command works on."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...errors import ArgumentValueError
+from ...model import Secret
+
+if TYPE_CHECKING:
+    from ...operations import Operations
+    from ..session import Session
+    from .team import TeamOperations
+
+
+def team(session: Session) -> TeamOperations:
+    """The team, with its members and their access.
+
+    Raises:
+        ArgumentValueError: ``--store`` names another store.
+    """
+    from .team import TeamOperations
+
+    return TeamOperations(session.get_cached(_operations))
+
+
+def ask_key_passphrase(session: Session, file: str) -> Secret:
+    """The passphrase of the identity file: typed once, however often the team's file is opened."""
+    typed = session.get_cached(_Passphrases)
+    if file not in typed.by_file:
+        typed.by_file[file] = session.prompts.secret(f"Passphrase for {file}")
+    return Secret(typed.by_file[file].bytes)
+
+
+class _Passphrases:
+    """Passphrases that are wiped when the run ends."""
+
+    def __init__(self, session: Session) -> None:
+        self.by_file: dict[str, Secret] = {}
+
+    def close(self) -> None:
+        for secret in self.by_file.values():
+            secret.wipe()
+
+
+def _operations(session: Session) -> Operations:
+    """The file's entries, whatever store the environment names."""
+    named = session.settings.store if session.settings.store.partition("://")[0] == "team" else "team"
+    if session.options.store not in (None, named):
+        raise ArgumentValueError(
+            "`fw team` commands only work on a team file, but --store selects another store",
+            hint="remove --store, or use --store team://PATH",
+        )
+    return session.open_store(named)

@@ -1,0 +1,121 @@
+"""`vault init --move-projects`: show the plan, ask, and move the projects' secrets."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
+from ....model.plurals import format_count
+from ....stores.default_store import remember_keyring
+from ....stores.provider import is_native
+from ....stores.split import SplitKeyring, can_move
+from ....stores.vault.wire import Mode
+from ....system.files.private import make_directory
+from ....system.files.store_changes import mark_change
+from ...output import escape_text
+from ...results import Result
+from ...secrets.naming import list_project_services
+from ..project_move import ProjectMove, describe_deletion
+from ..vault import VaultOperations
+from .status import build_status_document
+
+if TYPE_CHECKING:
+    from ...session import Session
+    from .documents import VaultStatus
+    from .init import Options
+
+
+def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
+    _check_store(session, options)
+    with closing(session.providers.open_split(session.settings)) as store:
+        if options.undo and not os.path.isdir(store.directory):
+            raise NotFoundError("nothing to undo: no projects were moved to the vault")
+        operations, vault = session.operations_on(store), VaultOperations(session.operations_on(store.vault))
+        status = session.run(vault.status())
+        if status.exists and status.mode is not Mode.SEALED and not options.undo:
+            raise ConflictError(
+                f"you already have a vault, and its key mode is {status.mode}; nothing was changed",
+                hint="run `fw vault rekey --mode sealed`, then run this command again",
+            )
+        move = ProjectMove(store, operations, to_vault=not options.undo)
+        services, counts = _plan_move(session, store, options)
+        where = "the vault back to the keyring" if options.undo else "the keyring to the sealed vault"
+        what = format_count(sum(counts[each] for each in services if not move.is_switched(each)), "project secret")
+        session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {what} from {where}.")
+        for service in services:
+            verb = "old copies of " if move.is_switched(service) else ""
+            session.output.note(f"  {escape_text(service)}: {verb}{format_count(counts[service], 'secret')}")
+        if not options.undo:
+            session.output.note("Bun cannot read them there. Secrets of all other services stay in the keyring.")
+        if options.dry_run:
+            return Result(lambda: build_status_document(status))
+        _confirm(session, options)
+        if not options.undo:
+            remember_keyring(session.settings)  # first: a vault with entries would otherwise compete for the default
+            if not status.exists:
+                session.run(vault.init(Mode.SEALED, None))
+            make_directory(store.directory)
+        try:
+            for service in services:
+                session.run(move.move(service))
+        finally:
+            mark_change()
+            for ref in move.left:
+                advice = describe_deletion("vault" if options.undo else store.name, ref)
+                session.output.warning(f"an old copy of {ref} was not deleted and is no longer used; {advice}")
+        if options.undo:
+            _forget_services(store)
+        done = session.run(vault.status())
+    notes = [f"Moved {what}."]
+    if not options.undo:
+        notes = [
+            f"Moved {what}. New projects will use the vault too. Restart programs that use the library.",
+            "Undo: fw vault init --move-projects --undo",
+        ]
+    return Result(lambda: build_status_document(done), note=notes)
+
+
+def _check_store(session: Session, options: Options) -> None:
+    if options.mode not in (None, "sealed"):
+        raise ArgumentValueError("--move-projects needs a sealed vault", hint="use --mode sealed")
+    if not is_native(name := session.run(session.operations.serving(session.operations.terms())).name):
+        raise ArgumentValueError(
+            f"--move-projects is for the system keyring, but the {name} store is in use",
+            hint="run it on your desktop, without --store and FACTORYWAGER_STORE; if the vault is your default store, "
+            "`fw vault rekey --mode sealed` is all you need",
+        )
+
+
+def _plan_move(session: Session, store: SplitKeyring, options: Options) -> tuple[list[str], Counter[str]]:
+    """Return the services to move, and how many entries each has at the source."""
+    in_keyring, in_vault = (
+        Counter(info.service for info in session.run(each.list(None, session.operations.terms())))
+        for each in (store.keyring, store.vault)
+    )
+    projects = set(filter(can_move, list_project_services(session)))
+    source, services = in_vault if options.undo else in_keyring, []
+    for service in sorted(in_keyring | in_vault):
+        is_moved = store.is_moved(service)
+        if (is_moved or service in projects) and (source[service] or is_moved == options.undo):
+            services.append(service)
+    return services, source
+
+
+def _confirm(session: Session, options: Options) -> None:
+    if options.yes:
+        return
+    if not session.at_terminal:
+        raise ArgumentValueError("there is no terminal to confirm the move at", hint="add --yes")
+    if not session.prompts.confirm("Continue?"):
+        raise CanceledError("nothing was changed")
+
+
+def _forget_services(store: SplitKeyring) -> None:
+    """Switch the services without entries back too, and stop claiming new ones."""
+    with suppress(FileNotFoundError):
+        for name in os.listdir(store.directory):
+            os.remove(os.path.join(store.directory, name))
+        os.rmdir(store.directory)

@@ -1,0 +1,99 @@
+"""Re-encrypt the vault with a new key, and optionally change the key mode.
+
+The old key cannot open the rekeyed vault, but it still opens earlier copies of the vault's files.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError
+from ....model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
+from ....stores.vault.wire import Mode
+from ...options import DryRunOptions, option, parse_output_path
+from ...output import escape_text
+from ...results import Result
+from ...session import Session
+from ...terminal.progress import make_step_progress
+from .. import current
+from .init import MODES
+from .passphrases import make_passphrase_prompt, make_passphrase_reader
+from .status import make_status_result
+
+if TYPE_CHECKING:
+    from ....stores.vault.keys import PassphrasePrompt
+    from .documents import VaultStatus
+
+
+class Options(DryRunOptions):
+    mode: str | None = option("--mode", "MODE", "key-file, passphrase or sealed (default: unchanged)", choices=MODES)
+    new_key_file: str | None = option(
+        "--new-key-file",
+        "FILE",
+        "create the new key in FILE, which must not exist yet; implies --mode key-file",
+        read=parse_output_path,
+    )
+    new_passphrase_file: str | None = option(
+        "--new-passphrase-file", "FILE", "read the new passphrase from FILE; implies --mode passphrase"
+    )
+
+
+def run(session: Session, options: Options) -> Result[VaultStatus]:
+    mode = _resolve_mode(options)
+    ask = _new_passphrase(session, options)
+    with make_step_progress(session.output) as progress:
+        status = session.run(current.vault(session).rekey(mode, ask, options.new_key_file, progress=progress))
+    into = mode or status.mode
+    for line in _list_outdated_settings(session, options, into):
+        session.output.warning(line)
+    return make_status_result(
+        status,
+        f"{options.tense('rekeyed', 'rekey')} the vault in {status.path} (key mode: {into}); earlier copies of the "
+        f"vault still need the old key",
+    )
+
+
+def _resolve_mode(options: Options) -> Mode | None:
+    """
+    Raises:
+        ArgumentValueError: the options are for different modes.
+    """
+    modes = {Mode(options.mode)} if options.mode else set()
+    modes |= {Mode.KEY_FILE} if options.new_key_file else set()
+    modes |= {Mode.PASSPHRASE} if options.new_passphrase_file else set()
+    if len(modes) > 1:
+        raise ArgumentValueError(
+            "conflicting key modes in --mode, --new-key-file and --new-passphrase-file",
+            hint="use --new-key-file only with key-file mode, and --new-passphrase-file only with passphrase mode",
+        )
+    return modes.pop() if modes else None
+
+
+def _new_passphrase(session: Session, options: Options) -> PassphrasePrompt | None:
+    path = options.new_passphrase_file
+    if path is None:
+        return make_passphrase_prompt(session)
+    return make_passphrase_reader(session, path)
+
+
+def _list_outdated_settings(session: Session, options: Options, mode: Mode | None) -> list[str]:
+    """Warnings about settings that no longer fit the vault."""
+    settings = session.settings
+    lines = []
+    for variable, setting, new, its in (
+        (VAULT_KEY_FILE.variable, settings.vault_key_file, options.new_key_file, Mode.KEY_FILE),
+        (
+            VAULT_PASSPHRASE_FILE.variable,
+            settings.vault_passphrase_file,
+            options.new_passphrase_file,
+            Mode.PASSPHRASE,
+        ),
+    ):
+        if setting and mode is not its:
+            lines.append(f"unset {variable}: it is not used in {mode} mode")
+        elif setting and new and os.path.realpath(setting) != os.path.realpath(new):
+            lines.append(f"set {variable} to {escape_text(os.path.realpath(new))}: it still points to the old file")
+    if settings.vault_mode and settings.vault_mode != mode:
+        lines.append(f"set {VAULT_MODE.variable} to {mode}, or the vault will be rejected")
+    return lines

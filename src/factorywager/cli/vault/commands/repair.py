@@ -1,0 +1,98 @@
+"""Recover what is readable from a damaged vault, and list the secrets that are lost.
+
+Also repairs the data kept next to the vault: previous versions, and the records of migrations, rotations, syncs and
+leaks. Damaged files are moved to the `damaged` directory. The exit status is 14 if anything was lost.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....errors import CorruptError
+from ....model.home import default_home
+from ....records.vaults import has_vault, list_record_directories
+from ....stores.vault.examine import suggest_recovery
+from ....stores.vault.salvage import RepairResult
+from ...options import DryRunOptions, flag
+from ...output import escape_text
+from ...results import Result
+from ...session import Session
+from ...terminal.progress import make_step_progress
+from .. import current, repairing
+
+if TYPE_CHECKING:
+    from ..repairing import RecordsRepairResult
+    from .documents import VaultRepair
+
+
+class Options(DryRunOptions):
+    start_anew: bool = flag(
+        "--start-anew", help="if the vault cannot be opened at all, set it aside and start an empty one"
+    )
+
+
+def run(session: Session, options: Options) -> Result[VaultRepair]:
+    vault, saved = current.vault(session), RepairResult(0)
+    # a user of the system keyring may have records but no vault
+    is_there = has_vault(default_home()) or not list_record_directories()
+    if is_there:
+        with make_step_progress(session.output) as progress:
+            saved = session.run(vault.repair(start_anew=options.start_anew, progress=progress))
+    records = session.run(
+        repairing.repair(
+            current.operations(session), session.settings, session.providers, start_anew=options.start_anew
+        )
+    )
+    lines = [*_describe_lost_entries(saved), *(line for each in records for line in _describe_lost_records(each))]
+    failure = None
+    if lines:
+        hint = "run `fw vault restore FILE` to restore it from a backup, or recover it from a team file or a remote"
+        if any(each.failure for each in records) and not options.start_anew:
+            hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
+        failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
+    entries = "1 secret" if saved.entries == 1 else f"{saved.entries} secrets"
+    answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
+    if not is_there:
+        answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
+    if saved.aside:
+        answer += f"; the damaged files were moved to {saved.aside}"
+    return Result(
+        lambda: _document(saved, records, dry_run=options.dry_run),
+        answer=answer,
+        text="\n".join(lines) if lines else None,
+        failure=failure,
+    )
+
+
+def _describe_lost_entries(saved: RepairResult) -> list[str]:
+    """The losses of the vault, with remedies."""
+    lines = [
+        f"lost: {escape_text(str(each.ref))}{f' ({suggest_recovery(each)})' * bool(each.versions)}"
+        for each in saved.lost
+    ]
+    if saved.pages:
+        parts = "1 page" if saved.pages == 1 else f"{saved.pages} pages"
+        lines.append(f"{parts} of the database cannot be read, so more secrets may be lost than are listed here")
+    return lines
+
+
+def _describe_lost_records(repaired: RecordsRepairResult) -> list[str]:
+    name, saved, failure = repaired.room.name, repaired.saved, repaired.failure
+    if failure is not None:
+        return [f"{name}: {escape_text(failure.message)}"]
+    if saved is None or saved.aside is None:  # else it was named before, and no user can set it again
+        return []
+    return [f"{name}: lost {escape_text(each.ref.name)}" for each in saved.lost]
+
+
+def _document(saved: RepairResult, records: list[RecordsRepairResult], *, dry_run: bool) -> VaultRepair:
+    return {
+        "entries": saved.entries,
+        "lost": [
+            {"service": each.ref.service, "name": each.ref.name, "versions": list(each.versions)} for each in saved.lost
+        ],
+        "unreadable_parts": saved.pages,
+        "damaged_files": saved.aside,
+        "records": [line for each in records for line in _describe_lost_records(each)],
+        "dry_run": dry_run,
+    }

@@ -1,0 +1,36 @@
+"""Enter the vault's passphrase once, and keep the vault unlocked for a while.
+
+Linux only: the key is held in the kernel keyring until it expires or you run `fw vault lock`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....system.files.store_changes import mark_change
+from ...options import DryRunOptions, option
+from ...results import Result
+from ...session import Session
+from ...times import parse_duration_option
+from .. import current
+from .status import make_status_result
+
+if TYPE_CHECKING:
+    from .documents import VaultStatus
+
+
+class Options(DryRunOptions):
+    span: int = option(
+        "--for",
+        "SPAN",
+        "how long to stay unlocked: 90s, 15m, 8h, 2d (default: 8h)",
+        read=parse_duration_option,
+        default=8 * 3600,
+    )
+
+
+def run(session: Session, options: Options) -> Result[VaultStatus]:
+    status = session.run(current.vault(session).unlock(options.span))
+    if not options.dry_run:
+        mark_change()  # a shell's hook could not read the project's values before
+    return make_status_result(status, f"{options.tense('unlocked', 'unlock')} the vault for {options.span:,} seconds")

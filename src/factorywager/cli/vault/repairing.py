@@ -1,0 +1,165 @@
+"""Check and repair the internal vaults that hold FactoryWager's records.
+
+There is one for each store and kind of record: undo data, previous versions, leaks and offline copies. Its key is kept
+in the store that the records are about.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
+
+from ...errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
+from ...flow import Flow
+from ...middleware.offline.copies import RECORD_KIND as OFFLINE
+from ...records.reader import SERVICE, is_saved_value
+from ...records.vaults import KeyStore, list_record_directories, open_record_vault
+from ...stores.abilities import Diagnosis
+from ...stores.provider import is_user_store
+from ...stores.registry import PROVIDERS, Registry, open_provider, open_user_store
+from ...stores.team import storage
+from ...stores.team.file import STORE as TEAM
+from ...stores.vault.examine import examine_contents
+from ...stores.vault.translate import REPAIR_HINT
+
+if TYPE_CHECKING:
+    from ...model.settings import Settings
+    from ...operations import Operations
+    from ...stores.vault.salvage import RepairResult
+    from ...stores.vault.store import VaultStore
+
+T = TypeVar("T")
+
+_NUMERIC_SUFFIX: Final = re.compile(
+    r"-\d+$"
+)  # the same store at another address: see `ledger.sealed.find_record_directory`
+
+
+class StoreRecords(NamedTuple):
+    """Records of one store.
+
+    Attributes:
+        name: as ``rotations/vault``.
+        store: has the key; empty for the user's own store.
+    """
+
+    name: str
+    directory: str
+    store: str
+
+
+class RecordsRepairResult(NamedTuple):
+    """The outcome of repairing one internal vault, ``room``. ``failure`` is set if it could not be opened."""
+
+    room: StoreRecords
+    saved: RepairResult | None
+    failure: FactoryWagerError | None = None
+
+
+def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
+    """All of them.
+
+    Args:
+        names: of the stores that there are.
+    """
+    found = []
+    for directory in list_record_directories():
+        room, name = directory.rsplit(os.sep, 2)[1:]
+        store = "" if room == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
+        found.append(StoreRecords(f"{room}/{name}", directory, store))
+    return found
+
+
+def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
+    """Find the records that cannot be read."""
+    findings = []
+    for records in list_store_records(registry.names()):
+        if records.store == TEAM and not os.path.lexists(storage.find("")):
+            findings.append(
+                Diagnosis("ok", records.name, "not checked: run this in the project that has the team file")
+            )
+            continue
+
+        def examine_vault(vault: VaultStore) -> Flow[list[Diagnosis]]:
+            return examine_contents(vault.access, operations.terms())
+
+        try:
+            found = yield from _with_vault(records, operations, settings, registry, examine_vault)
+        except FactoryWagerError as error:
+            found = [
+                Diagnosis("problem", "", error.message, REPAIR_HINT, True)
+                if _is_lost(records, error)
+                else Diagnosis("note", "", f"cannot be checked: {error.message}", error.hint)
+            ]
+        # the repair names permanent losses, and no user can set them again
+        damage = [each for each in found if each.hint == REPAIR_HINT or each.state == "note"]
+        findings += [each._replace(what=records.name) for each in damage] or [
+            Diagnosis("ok", records.name, "integrity check passed")
+        ]
+    return findings
+
+
+def repair(
+    operations: Operations, settings: Settings, registry: Registry = PROVIDERS, *, start_anew: bool = False
+) -> Flow[list[RecordsRepairResult]]:
+    """Save what can be read of damaged records; the others are left as they are.
+
+    Args:
+        start_anew: move those aside that nothing opens.
+    """
+    done = []
+    for records in list_store_records(registry.names()):
+
+        def repair_vault(vault: VaultStore) -> Flow[RepairResult]:
+            return _repair_vault(vault, operations)
+
+        def give_up(vault: VaultStore) -> Flow[str | None]:
+            return vault.admin.start_anew(operations.terms())
+
+        try:
+            done.append(
+                RecordsRepairResult(
+                    records, (yield from _with_vault(records, operations, settings, registry, repair_vault))
+                )
+            )
+        except FactoryWagerError as error:
+            if _is_lost(records, error):
+                if start_anew:
+                    yield from _with_vault(records, operations, settings, registry, give_up)
+                done.append(RecordsRepairResult(records, None, error))
+    return done
+
+
+def _is_lost(records: StoreRecords, error: FactoryWagerError) -> bool:
+    """Whether nothing opens the records any more.  Else their store is out of reach, or is at another place now."""
+    alone = not records.store or is_user_store(records.store)
+    return isinstance(error, CorruptError) or (alone and isinstance(error, (NotFoundError, AuthenticationError)))
+
+
+def _repair_vault(vault: VaultStore, operations: Operations) -> Flow[RepairResult]:
+    saved = yield from vault.admin.repair(operations.terms())
+    for lost in saved.lost:
+        # What a run has kept stays as an entry without a value, so that undoing the run reports the loss.
+        if not (lost.ref.service == SERVICE and is_saved_value(lost.ref.name)):
+            yield from vault.delete(lost.ref, operations.terms())
+    return saved
+
+
+def _with_vault(
+    records: StoreRecords,
+    operations: Operations,
+    settings: Settings,
+    registry: Registry,
+    act: Callable[[VaultStore], Flow[T]],
+) -> Flow[T]:
+    """Run ``act`` on the vault of some records, and close the store that has its key."""
+    store = open_provider(registry.provider(records.store), settings) if records.store else open_user_store()
+    key_operations = operations.on(store)
+    vault = open_record_vault(records.directory, KeyStore(key_operations))
+    try:
+        return (yield from act(vault))
+    finally:
+        vault.close()
+        key_operations.close()

@@ -1,0 +1,439 @@
+"""`BaseOperations`: every store operation as a flow, shared by the blocking and the asyncio API.
+
+Each method builds an `Operation` and passes it through the middleware (``stack.py``) to the store. ``verbs/``
+implements the verbs, with fallbacks for stores that lack a capability. ``operations/`` assembles the standard
+middleware stack.
+"""
+
+from __future__ import annotations
+
+import builtins
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, TypeVar, TypeVarTuple
+
+from ..errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError, StoreError, understood
+from ..flow import Deadline, Flow, Request
+from ..model import Ref, Secret
+from ..model.operation import Caller, Operation, Verb
+from ..model.ref import MAX_NAME_LENGTH, format_list_hint
+from ..model.secret import is_protected
+from ..stores.choice import StoreChoice, as_choice
+from ..stores.store import PLAIN, Options, Store, Terms
+from . import verbs
+from .stack import MiddlewareStack, OperationContext, Unlocker
+
+if TYPE_CHECKING:
+    from typing import Self
+
+    from ..model import Foreign, Info, Version
+    from ..model.partial_values import PartialValues
+    from ..stores.abilities import Watch
+
+NOT_FOUND: Final = "secret not found"  # the start of the message of `missing`
+
+T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
+E = TypeVar("E", bound=FactoryWagerError)
+
+_CREATING: Final = frozenset((Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.GET_OR_CREATE))
+
+
+class BaseOperations:
+    """The operations on one store, with a middleware stack, a timeout and prompt settings.
+
+    Args:
+        store: the store, or the choice of one.
+        links: the chain that every operation passes on its way there.
+        timeout: seconds that each operation may take, all its steps together; ``None`` for ever.
+        interactive: whether prompts may be shown.
+        strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
+            programs choose the names.
+        caller: on whose behalf the operations run.
+        unlocker: unlocks protected values; by default they stay locked.
+
+    Attributes:
+        uses_stored_form, protects: see `stored`, `protecting` and `unprotecting`.
+        written: keyed hashes of the stored form and of the value that were last encrypted for each entry.
+    """
+
+    def __init__(
+        self,
+        store: Store | StoreChoice,
+        links: MiddlewareStack,
+        *,
+        timeout: float | None,
+        interactive: bool,
+        strict: bool | None,
+        caller: Caller,
+        unlocker: Unlocker | None = None,
+    ) -> None:
+        self.store = as_choice(store)
+        self.timeout = timeout
+        self.interactive = interactive
+        self.strict = strict
+        self.caller = caller
+        self.unlocker = unlocker or Unlocker()
+        self.uses_stored_form = False
+        self.protects: bool | None = None
+        self.written: dict[Ref, tuple[int, int]] = {}
+        self._links = links
+        self._for_text = False
+        self._is_first_use = True
+
+    def __setattr__(self, name: str, value: object) -> None:
+        self.__dict__.pop("texts", None)  # the cached copy has the old settings
+        super().__setattr__(name, value)
+
+    @property
+    def name(self) -> str:
+        """The name of the store; see `StoreChoice.find_name`."""
+        store = self.store.chosen
+        return self.store.find_name(self.terms()) if store is None else store.name
+
+    @property
+    def every_read(self) -> bool:
+        """Whether a read that the cache answers must pass the chain; see `kept`."""
+        return self._links.every_read
+
+    def internally(self, reason: str) -> Self:
+        """Return a copy for internal bookkeeping, which may write to reserved services (`ref.is_reserved`)."""
+        return self._copy_with(caller=self.caller._replace(reason=reason, internal=True))
+
+    def declared(self) -> Self:
+        """Return a copy for secrets that a manifest declares, which skips best-practice warnings.
+
+        .. versionadded:: 1.4
+        """
+        return self._copy_with(strict=self.strict or None)
+
+    @cached_property
+    def texts(self) -> Self:
+        """A copy for callers that read values as text, so that observers see an error for a binary value."""
+        return self._copy_with(_for_text=True)
+
+    def until(self, deadline: Deadline) -> Self:
+        """Return a copy whose timeout is the time left until this deadline.
+
+        .. versionadded:: 1.4
+        """
+        return self._copy_with(timeout=deadline.to_timeout())
+
+    def terms(self) -> Terms:
+        """Return the deadline and prompt permission for an operation that starts now."""
+        return Terms(Deadline(self.timeout), self.interactive)
+
+    def serving(self, terms: Terms) -> Flow[Store]:
+        """Return the underlying store, to inspect its capabilities. It is selected on first use."""
+        return self.store.choose(terms)
+
+    def error(self, kind: type[E], message: str, where: Ref | str | None = None, *, hint: str | None = None) -> E:
+        """Create an error that names this store and, optionally, a secret or a service."""
+        service, name = (where, None) if where is None or isinstance(where, str) else where
+        return kind(message, hint=hint, store=self.name, service=service, name=name)
+
+    def close(self) -> None:
+        """Empty the cache, and give back the store's connections and keys; the next operation opens them again."""
+        self._links.close()
+        self.store.close()
+
+    # --- one entry ----------------------------------------------------------------------------
+
+    def get(self, ref: Ref) -> Flow[Secret | None]:
+        return self._run_operation(Verb.GET, ref.service, (ref.name,), _read, ref)
+
+    def set(self, ref: Ref, value: Secret, options: Options = PLAIN) -> Flow[None]:
+        """Store ``value``, which is wiped when this ends; an empty one deletes the entry."""
+        flow = self._run_operation(Verb.SET, ref.service, (ref.name,), verbs.entries.write, ref, value, options, self)
+        return _wipe_after([value], flow)
+
+    def delete(self, ref: Ref, *, for_good: bool = False) -> Flow[bool]:
+        """Delete a secret. ``for_good`` also purges what the store keeps of deleted secrets."""
+        act = verbs.entries.purge if for_good else verbs.entries.delete
+        return self._run_operation(Verb.DELETE, ref.service, (ref.name,), act, ref)
+
+    def exists(self, ref: Ref) -> Flow[bool]:
+        return self._run_operation(Verb.EXISTS, ref.service, (ref.name,), verbs.entries.exists, ref)
+
+    def require(self, ref: Ref) -> Flow[Secret]:
+        """The entry's value; a missing entry is a `NotFoundError`."""
+        value = yield from self.get(ref)
+        if value is None:
+            raise self.missing(ref)
+        return value
+
+    def missing(self, ref: Ref, consequence: str = "") -> NotFoundError:
+        """The error for an entry that is not there; ``consequence`` ends its sentence.
+
+        .. versionadded:: 1.4
+        """
+        return self.error(NotFoundError, f"{NOT_FOUND}{consequence}", ref, hint=format_list_hint(self.name, ref))
+
+    def text(self, ref: tuple[str, str], secret: Secret) -> str:
+        """The value of an entry as text; the secret is wiped.
+
+        Args:
+            ref: the entry, of which a `Ref` need not be made, because only an error needs it.
+
+        Raises:
+            CorruptError: it is not UTF-8 text.
+
+        .. versionadded:: 1.4
+        """
+        try:
+            return secret.reveal()
+        except CorruptError as error:
+            error.store, error.service, error.name = self.name, *ref
+            raise
+        finally:
+            secret.wipe()
+
+    def get_or_create(self, ref: Ref, make: Callable[[], Secret | Request[Secret]]) -> Flow[Secret]:
+        """The entry's value, made and stored first if there is none; all callers get the one that is stored."""
+        act = verbs.making.get_or_create
+        return self._run_operation(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self)
+
+    # --- several ------------------------------------------------------------------------------
+
+    def list(self, service: str | None = None) -> Flow[list[Info]]:
+        """Every entry of a service, or of all but the reserved ones; a caller that is internal sees these too."""
+        return self._run_operation(Verb.LIST, service, (), verbs.entries.list_entries, service)
+
+    def get_many(self, service: str, names: Sequence[str] | None = None) -> Flow[dict[str, Secret]]:
+        """The values of these names, or of all; absent ones are left out.
+
+        Raises:
+            StoreError: one of them exists and cannot be read (`get_readable` returns the others).
+        """
+        found = yield from self.get_readable(service, names)
+        for error in found.unreadable.values():
+            for value in found.values():
+                value.wipe()
+            raise error
+        return found
+
+    def get_readable(self, service: str, names: Sequence[str] | None = None) -> Flow[PartialValues[Secret]]:
+        """Like `get_many`, but an unreadable secret does not fail the others. See `PartialValues`.
+
+        .. versionadded:: 1.4
+        """
+        return self._run_operation(Verb.GET_MANY, service, tuple(names or ()), verbs.reading.read_many, service, names)
+
+    def set_many(self, service: str, values: Mapping[str, Secret], options: Options = PLAIN) -> Flow[None]:
+        """Store several: as one change if the store can, else each for itself.
+
+        When some fail, the first one's error is raised, and its ``stored`` names those that are stored nevertheless.
+        """
+        flow = self._run_operation(
+            Verb.SET_MANY, service, tuple(values), verbs.entries.write_many, service, values, options, self
+        )
+        return _wipe_after(values.values(), flow)
+
+    def create_many(self, service: str, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
+        """Store those that are absent, as one change; returns the names of those that were there, and stay as they are.
+
+        Raises:
+            ArgumentValueError: the store is not `CreatesMany`.
+        """
+        flow = self._run_operation(
+            Verb.CREATE_MANY, service, tuple(values), verbs.entries.create_many, service, values, self
+        )
+        return _wipe_after(values.values(), flow)
+
+    def delete_many(self, service: str, names: Sequence[str]) -> Flow[None]:
+        """Delete those that are there: as one change if the store can, else one by one.
+
+        .. versionadded:: 1.4
+        """
+        return self._run_operation(Verb.DELETE_MANY, service, tuple(names), verbs.entries.delete_many, service, names)
+
+    def watch(self, service: str | None) -> Flow[Watch]:
+        return self._run_operation(Verb.WATCH, service, (), verbs.entries.watch, service)
+
+    # --- history ------------------------------------------------------------------------------
+
+    def versions(self, ref: Ref) -> Flow[builtins.list[Version]]:
+        """The versions of an entry, the oldest first; none if there is no such entry.
+
+        Raises (as the other two):
+            ArgumentValueError: the store is neither `KeepsVersions` nor an operating system's own.
+        """
+        return self._run_operation(Verb.VERSIONS, ref.service, (ref.name,), verbs.entries.versions, ref)
+
+    def get_version(self, ref: Ref, number: int) -> Flow[Secret | None]:
+        """One of the values that `versions` lists; ``None`` if the store does not have it (any more)."""
+        return self._run_operation(Verb.GET_VERSION, ref.service, (ref.name,), verbs.entries.get_version, ref, number)
+
+    def restore(self, ref: Ref, number: int) -> Flow[None]:
+        """Make an earlier value the current one again, as a new version.
+
+        Raises:
+            NotFoundError: the store does not have that version, or no longer has it.
+        """
+        return self._run_operation(Verb.RESTORE, ref.service, (ref.name,), verbs.entries.restore, ref, number, self)
+
+    # --- protected entries (see ``middleware/protection/``) -----------------------------------------------
+
+    def locked(self) -> Self:
+        """The same, but protected values stay locked, even if this command may unlock them."""
+        return self._copy_with(unlocker=Unlocker())
+
+    def unprompted(self) -> Self:
+        """The same, but protected values are decrypted only if this command has already unlocked their key."""
+        other = self.locked()
+        other.unlocker.keys = self.unlocker.keys
+        return other
+
+    def stored(self) -> Self:
+        """The same, but protected values are read in their stored form, and may be written in it."""
+        return self._copy_with(uses_stored_form=True)
+
+    def protecting(self) -> Self:
+        """The same, but every value is written encrypted."""
+        return self._copy_with(protects=True)
+
+    def unprotecting(self) -> Self:
+        """The same, but no value is written encrypted, which removes the protection of its entry."""
+        return self._copy_with(protects=False)
+
+    def find_protected(self, service: str, names: Sequence[str] | None = None) -> Flow[builtins.list[str]]:
+        """Return the protected entries among ``names``, or in the whole service. Never prompts."""
+        from .verbs.protecting import can_protect, read_protected
+
+        if not can_protect((yield from self.serving(self.terms())).name) or (names is not None and not names):
+            return []
+        return sorted(
+            (yield from self._run_operation(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names))
+        )
+
+    def encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
+        """Return the stored form of a value for a protected entry, without writing it. Never prompts."""
+        from .verbs.protecting import encode_values
+
+        terms = self.terms()
+        yield from self.serving(terms)
+        encoded = yield from encode_values(self.stored().protecting(), terms, ref.service, {ref.name: value})
+        return Secret(encoded[ref.name].bytes)
+
+    def decrypt(self, ref: Ref, stored: Secret) -> Flow[Secret]:
+        """Return the value of a stored form, as `get` would; a copy if it is not protected."""
+        if not is_protected(stored):
+            return Secret(stored.bytes)
+        from .protection.encryption import decrypt_value
+
+        terms = self.terms()
+        return (yield from decrypt_value(self.unlocker, (yield from self.serving(terms)), terms, ref, stored))
+
+    def is_same(self, ref: Ref, stored: Secret, value: Secret) -> bool:
+        """Return whether what `stored` read is ``value``, or the form in which these operations last wrote it."""
+        return stored == value or (ref in self.written and self.written[ref] == (hash(stored), hash(value)))
+
+    # --- other programs' ----------------------------------------------------------------------
+
+    def list_foreign(self, service: str | None = None, *, nameless: bool = False) -> Flow[Sequence[Foreign]]:
+        """Entries that other programs wrote, in forms that the store knows; with ``nameless`` also without a user."""
+        return self._run_operation(Verb.LIST_FOREIGN, service, (), verbs.entries.list_foreign, service, nameless)
+
+    def get_foreign(self, entry: Foreign) -> Flow[Secret | None]:
+        return self._run_operation(Verb.GET_FOREIGN, entry.service, (entry.name,), verbs.entries.get_foreign, entry)
+
+    def delete_foreign(self, entry: Foreign) -> Flow[bool]:
+        return self._run_operation(
+            Verb.DELETE_FOREIGN, entry.service, (entry.name,), verbs.entries.delete_foreign, entry
+        )
+
+    # --- the store itself ---------------------------------------------------------------------
+
+    def administer(
+        self, verb: Verb, act: Callable[[Store, Terms], Flow[T]], service: str | None = None, *names: str
+    ) -> Flow[T]:
+        """Act on the store itself (``cli/vault/vault.py``), or in a way that few stores allow
+        (``addons/sync/side.py``).
+        """
+        return self._run_operation(verb, service, names, act)
+
+    # --- within -------------------------------------------------------------------------------
+
+    def _copy_with(self, **changes: Any) -> Self:
+        other = object.__new__(type(self))
+        other.__dict__.update(self.__dict__, **changes)
+        other.__dict__.pop("texts", None)
+        return other
+
+    def kept(self, verb: Verb, service: str, names: tuple[str, ...], value: T) -> Flow[T]:
+        """Pass a cache hit through the middleware without calling the store."""
+        return self._run_operation(verb, service, names, _return_cached, value)
+
+    def _run_operation(
+        self,
+        verb: Verb,
+        service: str | None,
+        names: tuple[str, ...],
+        act: Callable[[Store, Terms, *Ts], Flow[T]],
+        *args: *Ts,
+    ) -> Flow[T]:
+        """Run an operation through the middleware and then ``act(store, terms, *args)``.
+
+        Every verb reaches the store this way. Errors are annotated with the store and the secret.
+        """
+        if verb in _CREATING and service is not None and max(map(len, (service, *names))) > MAX_NAME_LENGTH:
+            yield from self.reject_new_long_names(service, names)
+        operation = Operation(verb, service, names, self.caller)
+        unlocker = None if self.uses_stored_form else self.unlocker
+        context = OperationContext(
+            self.store, self.timeout, self.interactive, act is _return_cached, self._for_text, unlocker
+        )
+        try:
+            result = yield from self._links.flow(operation, context, act, args)
+        except (StoreError, ImportError, OSError) as raised:
+            error = understood(raised)
+            if isinstance(error, StoreError):
+                operation.explain(error, context.store)
+            if error is raised:
+                raise
+            raise error from None
+        if verb.writes and not self.caller.rehearsing:
+            from ..system.files.store_changes import mark_change
+
+            mark_change()
+        if self._is_first_use and (verb.writes or result) and not (self.caller.rehearsing or self.caller.internal):
+            self._is_first_use = False
+            self.store.remember()
+        return result
+
+    def reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:
+        """Earlier versions had no limit, so their entries can still be changed, and restored from a backup.
+
+        .. versionadded:: 1.4
+        """
+        if self.caller.internal or self.caller.command == "vault restore":
+            return
+        for name in names:
+            size = max(len(service), len(name))
+            if size > MAX_NAME_LENGTH and not (yield from self.exists(Ref(service, name))):
+                raise ArgumentValueError(  # without the name, which may be a value in the wrong place
+                    f"the name or service is too long: {size:,} characters (the limit is {MAX_NAME_LENGTH:,})",
+                    hint="choose a shorter name, and check that the name comes before the value",
+                )
+
+
+def _read(store: Store, terms: Terms, ref: Ref) -> Flow[Secret | None]:
+    value = yield from store.get(ref, terms)
+    if value is not None and value.expires is not None:
+        verbs.reading.warn_if_expired(ref, value.expires)
+    return value
+
+
+def _return_cached(store: Store, terms: Terms, value: T) -> Flow[T]:
+    """The value that the cache has, in place of the store's."""
+    yield from ()
+    return value
+
+
+def _wipe_after(values: Iterable[Secret], flow: Flow[T]) -> Flow[T]:
+    """Wipe ``values`` when ``flow`` ends, also if a link refuses it before they are used."""
+    try:
+        return (yield from flow)
+    finally:
+        for value in values:
+            value.wipe()

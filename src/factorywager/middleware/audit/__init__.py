@@ -1,0 +1,92 @@
+"""The audit log: a tamper-evident record of which program did what with which secret.
+
+`AuditMiddleware` passes every operation to the log, once `fw audit on` has created one. It wraps the middleware that
+may reject an operation, so rejections are recorded too. Without a log, the rest of this package is not imported.
+
+=============  ======================================================================================
+`recorder`     `AuditRecorder` records one operation; `cached_reads` counts cache hits
+`log`          `OpenedLog` writes records, from any number of threads and processes
+`writing`      `LogWriter` repairs and appends to the files while the log's lock is held
+`identity`     describes this process
+`switching`    turns the log on and off, and keeps its initial seed in a store
+`reading`      `LogReader` reads the records and decrypts their names
+`summaries`    `summarize_log` tells who used which secret when; `summary_files` is its cache
+`walking`      `check_segments` checks the segments in order, or in parallel for a large log
+`verifying`    finds missing and modified records, and compares the log with its anchors
+`anchors`      copies of the log's end position, kept outside its files
+=============  ======================================================================================
+
+The file format is in ``middleware/audit/format/``.
+"""
+
+from __future__ import annotations
+
+import os
+from time import monotonic
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import UnavailableError, UnrecordedError
+from ...flow import Flow
+from ...model.home import default_home
+from ...model.operation import Operation, Verb
+from ...stores import isolation
+from ..stack import CallNext, OperationContext
+
+if TYPE_CHECKING:
+    from ..cache import Cache
+    from .recorder import AuditRecorder
+
+_RECHECK_SECONDS: Final = 5.0  # seconds after which a program that runs already notices that the log has been turned on
+
+
+class AuditMiddleware:
+    """The middleware that records operations in the audit log, if the log is on.
+
+    Args:
+        cache: its hits are counted.
+        demanded: reject operations that cannot be recorded, regardless of the user's settings.
+    """
+
+    verbs: frozenset[Verb] | None = None
+    every_read = False
+
+    def __init__(self, cache: Cache | None, demanded: bool) -> None:
+        self._cache = cache
+        self.demanded = demanded
+        self._recorder: AuditRecorder | None = None
+        self._next_check = 0.0
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        now = monotonic()
+        if now >= self._next_check:
+            self._next_check = now + _RECHECK_SECONDS
+            self._refresh_recorder()
+        if (self._recorder is None and not self.demanded) or isolation.active() is not None:
+            return call_next()
+        if self._recorder is None:
+            self._next_check = 0.0
+            raise UnrecordedError(
+                "an audit log is required, but audit logging is not enabled", hint="run `fw audit on`"
+            )
+        return self._recorder.run_recorded(operation, context, call_next)
+
+    def close(self) -> None:
+        """Record the reads that were counted."""
+        if self._recorder is not None:
+            self._recorder.close()
+
+    def _refresh_recorder(self) -> None:
+        """Find out whether the user's log is on."""
+        try:
+            directory = f"{default_home()}{os.sep}audit"
+            os.stat(f"{directory}{os.sep}state")
+        except (OSError, UnavailableError):
+            self._recorder = None
+            return
+        from .recorder import AuditRecorder, get_active_log
+
+        log = get_active_log(directory)
+        if log is None:
+            self._recorder = None
+        elif self._recorder is None or self._recorder.log is not log:
+            self._recorder = AuditRecorder(log, self._cache, self.demanded)

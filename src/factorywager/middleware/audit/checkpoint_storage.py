@@ -1,0 +1,145 @@
+"""Keep checkpoints where no program of this user changes them unnoticed: in git, in OpenBao, with a time stamp."""
+
+from __future__ import annotations
+
+import os
+from hashlib import sha256
+from typing import TYPE_CHECKING, Final
+
+from ...errors import ArgumentValueError, ConflictError, NotFoundError, PlatformError
+from ...flow import Deadline, Flow
+from ...model import Ref, Secret
+from ...model.ref import AUDIT
+from ...stores.openbao.paths import decode_ref
+from ...system.git import git
+from ...system.http import HttpClient, HttpRequest, HttpResponse
+from ...system.processes import ProcessResult, RunProcess
+from .format import stamp
+
+if TYPE_CHECKING:
+    from .. import BaseOperations
+
+REF: Final = "refs/factorywager/audit"
+
+_FILE: Final = "checkpoint"
+_NULL_COMMIT: Final = "0" * 40  # update-ref(1): the reference must not exist
+_AUTHOR: Final = ("-c", "user.name=factorywager", "-c", "user.email=audit@localhost")
+_TIMEOUT: Final = 30.0  # seconds for git, or for the authority
+
+
+def commit_to_git(directory: str, note: str) -> Flow[str]:
+    """Commit a checkpoint under `REF`, below the one before it; files, index and branches stay as they are.
+
+    Returns:
+        The commit.
+
+    Raises:
+        PlatformError: there is no repository, or git failed.
+        ConflictError: another process committed one at the same moment.
+    """
+    blob = yield from _git(directory, "hash-object", "-w", "--stdin", given=note.encode())
+    tree = yield from _git(directory, "mktree", given=f"100644 blob {blob}\t{_FILE}\n".encode())
+    before = (yield from _run(directory, "rev-parse", "--verify", "--quiet", REF)).output.decode().strip()
+    parents = ["-p", before] if before else []
+    size = note.split("\n")[1]
+    commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
+    moved = yield from _run(directory, "update-ref", REF, commit, before or _NULL_COMMIT)
+    if moved.status:
+        raise ConflictError(f"{directory}: cannot update {REF}: {moved.complaint}", hint="try again")
+    return commit
+
+
+def save_to_openbao(server: BaseOperations, keeper: BaseOperations, path: str, note: str) -> Flow[None]:
+    """Make a checkpoint the latest version of an entry of OpenBao, which keeps those before it.
+
+    Args:
+        keeper: the store that has the log's key; it keeps the path too, for later checks.
+        path: in the engine, as ``bao kv get`` names it.
+
+    Raises:
+        ArgumentValueError: no entry can have that path.
+        ConflictError: the entry holds something else.
+        StoreError: the server, or the store, does not take it.
+    """
+    ref = decode_ref(path)
+    if ref is None:
+        raise ArgumentValueError(f"invalid OpenBao path: {path}")
+    origin = note.partition("\n")[0]
+    earlier = yield from server.get(ref)
+    if earlier is not None and earlier.reveal().partition("\n")[0] != origin:
+        raise server.error(
+            ConflictError,
+            "this path already holds something other than a checkpoint of this log",
+            ref,
+            hint="choose a different path",
+        )
+    yield from server.set(ref, Secret(note))
+    yield from keeper.internally("the audit log").set(_openbao_path_ref(origin.rpartition("/")[2]), Secret(path))
+
+
+def find_openbao_path(keeper: BaseOperations, log: str) -> Flow[str | None]:
+    """The path of a log's checkpoints in OpenBao; ``None`` if it has none.
+
+    Raises:
+        StoreError: the store that has the log's key cannot be read.
+    """
+    found = yield from keeper.get(_openbao_path_ref(log))
+    return None if found is None else found.reveal()
+
+
+def read_from_openbao(server: BaseOperations, path: str) -> Flow[list[str]]:
+    """Every checkpoint that OpenBao still has at a path, the oldest first: a program that changed the log may have
+    written the latest.
+
+    Raises:
+        NotFoundError: there is none any more.
+        StoreError: the server does not give them.
+    """
+    ref = decode_ref(path)
+    assert ref is not None  # `save_to_openbao` has used it
+    notes = []
+    for version in (yield from server.versions(ref)):
+        note = yield from server.get_version(ref, version.number)
+        if note is not None:
+            notes.append(note.reveal())
+    if not notes:
+        raise server.error(NotFoundError, "the checkpoints have been deleted", ref)
+    return notes
+
+
+def _openbao_path_ref(log: str) -> Ref:
+    return Ref(AUDIT, f"{log}.openbao")
+
+
+def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
+    """The answer of a time-stamping authority (RFC 3161), which proves that the data existed at a certain time.
+
+    Raises:
+        PlatformError: the authority does not give a stamp.
+        UnavailableError, DeadlineError: it does not answer.
+    """
+    digest, nonce = sha256(data).digest(), os.urandom(stamp.NONCE_BYTES)
+    headers = {"Content-Type": "application/timestamp-query"}  # RFC 3161, section 3.4
+    request = stamp.request(digest, nonce)
+    reply: HttpResponse = yield HttpRequest(
+        HttpClient(), "POST", url, Deadline(_TIMEOUT), headers=headers, body=request
+    )
+    answer = bytes(reply.body)
+    if reply.status != 200 or not stamp.is_granted(answer, digest, nonce):
+        raise PlatformError(f"{url} did not return a valid timestamp", native=reply.status)
+    return answer
+
+
+def _git(directory: str, *words: str, given: bytes | None = None) -> Flow[str]:
+    finished = yield from _run(directory, *words, given=given)
+    if finished.status:
+        raise PlatformError(
+            f"{directory}: git failed: {finished.complaint or 'no error message'}", native=finished.status
+        )
+    return finished.output.decode().strip()
+
+
+def _run(directory: str, *words: str, given: bytes | None = None) -> Flow[ProcessResult]:
+    command = git(*words)._replace(directory=directory)
+    finished: ProcessResult = yield RunProcess(command, Deadline(_TIMEOUT), given=given)
+    return finished

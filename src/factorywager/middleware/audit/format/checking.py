@@ -1,0 +1,193 @@
+"""Find the modified or missing records in a segment of the audit log.
+
+A record that was changed, removed, inserted or moved leaves a line with a wrong MAC (``code``). The check then resumes
+at the next valid line, which is possible because each line contains its number, and any number's key can be derived.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
+from hashlib import blake2b
+from typing import Any, Final
+
+from ....model.named_tuple import NamedTuple
+from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_stride
+from .record import (
+    AFTER_CODE,
+    BEFORE_CODE,
+    CODE,
+    CODE_BYTES,
+    DIGEST_BYTES,
+    LogRecord,
+    decode_record,
+    peek_number,
+    verify_lines,
+)
+
+# Records about the log itself, which a reader must be told of although their codes are right.
+_NOTABLE: Final = re.compile(rb',"op":"(?:lost|torn|gap|off|pruned|replaced|accepted)"')
+
+_CHUNK_SIZE: Final = 1 << 15  # bytes that are taken apart at once: they stay in the processor's cache
+
+
+class RecordPosition(NamedTuple):
+    """A place between two records.
+
+    Attributes:
+        step: the keys of the next record.
+        before: the code of the last one.
+    """
+
+    step: RatchetStep
+    before: bytes
+
+
+class Damage(NamedTuple):
+    """A place where the lines are not the records that were written.
+
+    Attributes:
+        line: the first of these lines in the segment, from 1; if records are missing without a trace, the next one.
+        lines: how many there are.
+        first: the number of the record that should be there.
+        missing: how many records are missing or cannot be trusted; 0 if the lines were put between two records.
+    """
+
+    line: int
+    lines: int
+    first: int
+    missing: int
+
+
+class SegmentLines(Sequence[bytes]):
+    """A segment's lines, loaded lazily because most checks only need their count.
+
+    Args:
+        read: returns the text.
+    """
+
+    def __init__(self, read: Callable[[], bytes], number: int) -> None:
+        self._read = read
+        self._number = number
+
+    def __len__(self) -> int:
+        return self._number
+
+    def __getitem__(self, at: Any) -> Any:
+        return self._lines[at]
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self._lines)
+
+    @cached_property
+    def _lines(self) -> list[bytes]:
+        return self._read().split(b"\n")[:-1]
+
+
+class CheckedSegment(NamedTuple):
+    """The result of checking one segment.
+
+    Attributes:
+        place: after its last record.
+        whole: the lines that are records.
+        notable: those that are about the log itself, by line, from 1.
+    """
+
+    place: RecordPosition
+    whole: Sequence[bytes]
+    damages: list[Damage]
+    notable: dict[int, LogRecord]
+
+
+def check_segment(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
+    """Check a segment.
+
+    Args:
+        place: where the segment before it ends.
+        limit: no record has this number yet, nor a higher one, whatever a line claims.
+    """
+    end = verify_intact(data, place)
+    if end is not None:
+        records = SegmentLines(lambda: data, end.step.number - place.step.number)
+        return CheckedSegment(end, records, [], _find_notable(data, records))
+    return _check_each(data, place, limit)
+
+
+def verify_intact(data: bytes, place: RecordPosition) -> RecordPosition | None:
+    """The fast path: return the end position of a fully intact segment, or ``None`` for any other.
+
+    A code covers the bytes between the previous code and itself, which lie in one piece, so nothing is put together
+    here.  That takes half the time of `verify_lines`, but does not show where a fault is.
+    """
+    (number, seed, rest), before = place
+    keys = _split_keys(rest)
+    at = 0
+    while at < len(data):
+        end = data.find(b"\n", at + _CHUNK_SIZE) + 1 or len(data)
+        *parts, last = data[at:end].split(BEFORE_CODE)
+        if not parts:
+            return None
+        parts[0] = before + AFTER_CODE + b"\n" + parts[0]
+        while len(keys) <= len(parts):
+            seed, more = derive_stride(seed)
+            keys += _split_keys(more)
+        codes = b"".join(
+            [blake2b(part, key=key, digest_size=DIGEST_BYTES).digest() for part, key in zip(parts, keys, strict=False)]
+        )
+        before = last[:CODE_BYTES]
+        if last[CODE_BYTES:] != AFTER_CODE + b"\n":
+            return None
+        if codes.hex().encode() != b"".join([part[:CODE_BYTES] for part in parts[1:]]) + before:
+            return None
+        del keys[: len(parts)]
+        number += len(parts)
+        at = end
+    return RecordPosition(RatchetStep(number, seed, b"".join(keys)), before)
+
+
+def _split_keys(keys: bytes) -> list[bytes]:
+    return [keys[at : at + KEY_BYTES] for at in range(0, len(keys), KEY_BYTES)]
+
+
+def _check_each(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
+    """Check a segment line by line."""
+    *lines, rest = data.split(b"\n")
+    if rest:  # no line break ends it
+        lines.append(rest)
+    damages: list[Damage] = []
+    records: list[bytes] = []
+    line = 0
+    while True:
+        end, step, before = verify_lines(lines, line, *place)
+        place = RecordPosition(step, before)
+        records += lines[line:end]
+        if end == len(lines):
+            return CheckedSegment(place, records, damages, _find_notable(data, lines))
+        expected = place.step.number
+        line, place = _find_next_valid(lines, end, place, limit)
+        damages.append(Damage(end + 1, line - end, expected, place.step.number - expected))
+
+
+def _find_next_valid(lines: list[bytes], start: int, place: RecordPosition, limit: int) -> tuple[int, RecordPosition]:
+    """The next line that is a record, and the place before it; the end of the lines if there is none."""
+    for index in range(start, len(lines)):
+        number = peek_number(lines[index])
+        if number is None or not place.step.number <= number < limit:
+            continue
+        step = advance_to(place.step, number)
+        befores = {lines[index - 1][CODE]} if index else set()
+        record = decode_record(lines[index], None) if b',"after":"' in lines[index] else None
+        if record is not None:  # it contains the code before it, whose record may be missing
+            befores.add(str(record.members.get("after")).encode())
+        for before in befores:
+            if verify_lines(lines[index : index + 1], 0, step, before)[0]:
+                return index, RecordPosition(step, before)
+    return len(lines), place
+
+
+def _find_notable(data: bytes, lines: Sequence[bytes]) -> dict[int, LogRecord]:
+    if not _NOTABLE.search(data):
+        return {}
+    marked = {number: line for number, line in enumerate(lines, 1) if _NOTABLE.search(line)}
+    return {number: record for number, line in marked.items() if (record := decode_record(line, None)) is not None}

@@ -1,0 +1,190 @@
+"""Encode and decode the lines of the audit log.
+
+::
+
+    {"n":17,"t":1766215703123456,"op":"get","who":"5be0c1d2","store":"vault","end":"ok","us":21,"of":"q3Jt…","code":"…"}
+
+``of`` names the entries and is encrypted: like the vault's directory, the log's shows no names.  A log with clear names
+has an object there.  ``code`` is a keyed BLAKE2b over the file's bytes from the previous record's code up to this
+member, so each record vouches for all before it.
+"""
+
+from __future__ import annotations
+
+from binascii import Error, a2b_base64, b2a_base64
+from collections.abc import Mapping, Sequence
+from hashlib import blake2b, shake_256
+from json import JSONEncoder, loads
+from typing import Any, Final
+
+from ....model.named_tuple import NamedTuple
+from .ratchet import KEY_BYTES, RatchetStep, derive_stride
+
+CODE_BYTES: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
+NO_CODE: Final = b"0" * CODE_BYTES  # stands before record 0
+
+BEFORE_CODE: Final = b',"code":"'
+AFTER_CODE: Final = b'"}'
+DIGEST_BYTES: Final = CODE_BYTES // 2
+
+CODE: Final = slice(-CODE_BYTES - len(AFTER_CODE), -len(AFTER_CODE))  # where a line has it
+_HEAD_END: Final = CODE.start - len(BEFORE_CODE)
+
+_json: Final = JSONEncoder(separators=(",", ":")).encode
+
+_BLOCK: Final = 32  # bytes: an encrypted text has a multiple of them, so that its length says little about a name
+
+
+class RecordDraft(NamedTuple):
+    """The contents of a new record, as JSON; see `draft_record`.
+
+    Attributes:
+        op: the operation: a verb of the library, or something that is done to the log itself.
+        members: of the record, each with a comma before it.
+        of: an object with the names of the entries, and other members that may name them; encrypted.
+    """
+
+    op: str
+    members: str = ""
+    of: str | None = None
+
+
+def draft_record(op: str, members: Mapping[str, Any], of: Mapping[str, Any] | None = None) -> RecordDraft:
+    """A draft of texts, numbers, and lists and mappings of these."""
+    text = _json(members)[1:-1]
+    return RecordDraft(op, f",{text}" if text else "", None if of is None else _json(of))
+
+
+class LogRecord(NamedTuple):
+    """The contents of a record.
+
+    Attributes:
+        number: its place in the log.
+        time: microseconds since 1970, by the writer's clock.
+        op: see `RecordDraft`.
+        members: all of its members; ``of`` is in the clear, or missing if it cannot be decrypted.
+    """
+
+    number: int
+    time: int
+    op: str
+    members: Mapping[str, Any]
+
+
+def encode_record(draft: RecordDraft, step: RatchetStep, before: bytes, time: int, *, clear: bool) -> bytes:
+    """A record's line, without its line break.
+
+    Args:
+        before: the code of the record before.
+        time: microseconds since 1970.
+        clear: do not encrypt ``of``.
+    """
+    number, _, keys = step
+    key = keys[:KEY_BYTES]
+    op, members, of = draft
+    if of is None:
+        named = ""
+    elif clear:
+        named = f',"of":{of}'
+    else:
+        named = f',"of":"{_encrypt_names(of, key, time)}"'
+    head = f'{{"n":{number},"t":{time},"op":"{op}"{members}{named}'.encode()
+    return head + BEFORE_CODE + _compute_mac(key, before, head) + AFTER_CODE
+
+
+def _compute_mac(key: bytes, before: bytes, head: bytes) -> bytes:
+    """The code of a record.
+
+    Args:
+        before: the code of the record before it.
+        head: the line up to the code.
+    """
+    between = before + AFTER_CODE + b"\n"
+    return blake2b(between + head, key=key, digest_size=DIGEST_BYTES).hexdigest().encode()
+
+
+def verify_lines(
+    lines: Sequence[bytes], start: int, step: RatchetStep, before: bytes
+) -> tuple[int, RatchetStep, bytes]:
+    """Find the first line, from ``start`` on, that is not the record that must be there.
+
+    Args:
+        lines: without their line breaks.
+        step: the keys of the record at ``start``.
+        before: the code of the record before it.
+
+    Returns:
+        Its index, or the number of lines; the keys of that record; the code of the record before it.
+    """
+    number, seed, keys = step
+    at = start
+    for line in lines[start:] if start else lines:
+        code = _compute_mac(keys[:KEY_BYTES], before, line[:_HEAD_END])
+        if line[_HEAD_END:] != BEFORE_CODE + code + AFTER_CODE:
+            break
+        before = code
+        at += 1
+        keys = keys[KEY_BYTES:]
+        if not keys:
+            seed, keys = derive_stride(seed)
+    return at, RatchetStep(number + at - start, seed, keys), before
+
+
+def peek_number(line: bytes) -> int | None:
+    """The number that a line claims, without reading the rest."""
+    digits = line[5 : line.find(b",", 5, 26)] if line.startswith(b'{"n":') else b""
+    return int(digits) if digits.isdigit() else None
+
+
+def peek_time(line: bytes) -> int:
+    """The time that a line claims, in microseconds since 1970, without reading the rest; 0 if it has none."""
+    start = line.find(b',"t":', 5, 31) + 5
+    digits = line[start : line.find(b",", start, start + 20)]
+    return int(digits) if digits.isdigit() else 0
+
+
+def decode_record(line: bytes, step: RatchetStep | None) -> LogRecord | None:
+    """The record in a line; ``None`` if it is not one.
+
+    Args:
+        step: the keys of its number; without them, what is encrypted is left out.
+    """
+    try:
+        members = loads(line)
+        number, time, op = members["n"], members["t"], members["op"]
+    except (ValueError, TypeError, KeyError, RecursionError):
+        return None
+    if type(number) is not int or type(time) is not int or not isinstance(op, str):
+        return None
+    hidden = members.get("of")
+    if isinstance(hidden, str):
+        of = None if step is None else _decrypt_names(hidden, step.key, time)
+        if of is None:
+            del members["of"]
+        else:
+            members["of"] = of
+    return LogRecord(number, time, op, members)
+
+
+def _encrypt_names(text: str, key: bytes, time: int) -> str:
+    """Encrypt under a record's own key, which encrypts nothing else.
+
+    The time is in it because a writer that was killed in the middle of a line leaves its key to the next one.
+    """
+    raw = text.encode()
+    raw = raw.ljust(-len(raw) % _BLOCK + len(raw))  # JSON allows white space at its end
+    return b2a_base64(_xor_keystream(raw, key, time), newline=False).decode()
+
+
+def _decrypt_names(hidden: str, key: bytes, time: int) -> Mapping[str, Any] | None:
+    try:
+        of = loads(_xor_keystream(a2b_base64(hidden, strict_mode=True), key, time))
+    except (Error, ValueError, OverflowError, RecursionError):  # OverflowError: no writer has such a time
+        return None
+    return of if isinstance(of, dict) else None
+
+
+def _xor_keystream(data: bytes, key: bytes, time: int) -> bytes:
+    """Add the key stream of SHAKE256 (FIPS 202) over the key and the time, which is 8 bytes, so that none is two."""
+    stream = shake_256(b"names" + key + time.to_bytes(8)).digest(len(data))
+    return (int.from_bytes(data) ^ int.from_bytes(stream)).to_bytes(len(data))

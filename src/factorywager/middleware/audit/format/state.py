@@ -1,0 +1,101 @@
+"""`LogState`: the data for writing the next record of an audit log: one block of bytes, rewritten at each record."""
+
+from __future__ import annotations
+
+import struct
+from binascii import crc32
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final
+
+from ....model.named_tuple import NamedTuple
+from .ratchet import KEY_BYTES, KEYS_BYTES, SEED_BYTES, STRIDE, RatchetStep
+
+if TYPE_CHECKING:
+    from ....model.stored_format import StoredFormat
+
+_LAYOUT: Final = struct.Struct(f"<8s16sQ{SEED_BYTES}s{KEYS_BYTES}s32sIQQQI32s")
+FORMAT: Final = 1  # of the whole log: its state, its records, and what others remember of it
+_NAME: Final = b"fwaudit"
+_MAGIC: Final = _NAME + b"%d" % FORMAT
+_CHECK_BYTES: Final = 4
+STATE_BYTES: Final = _LAYOUT.size + _CHECK_BYTES  # less than a sector, so that no power failure leaves half of it
+
+
+# The user's options for the log, as bits.
+ON: Final = 1
+REQUIRED: Final = 2  # an operation that cannot be recorded is refused
+CLEAR_NAMES: Final = 4  # names are not encrypted
+DURABLE: Final = 8  # the record of a change is on the disk before the change is reported as done
+CHOICES: Final = MappingProxyType({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
+
+
+class LogState(NamedTuple):
+    """The end of a log, and its options.
+
+    Attributes:
+        log: its identity, 16 hexadecimal digits.
+        step: the keys of the next record.
+        before: the code of the last one.
+        segment: the number of the file that is written.
+        size: of that file, in bytes, as the last writer left it.
+        anchored: the number of the next record, when a store last remembered the log's end.
+        anchored_at: when that was, in microseconds since 1970.
+        switches: the user's options: `ON`, `REQUIRED`, …
+        store: the name of the store that has the log's first seed.
+    """
+
+    log: str
+    step: RatchetStep
+    before: bytes
+    segment: int
+    size: int
+    anchored: int
+    anchored_at: int
+    switches: int
+    store: str
+
+    @property
+    def on(self) -> bool:
+        """Whether operations are recorded."""
+        return bool(self.switches & ON)
+
+
+def encode(state: LogState) -> bytes:
+    """The block of a state."""
+    log, step, before, segment, size, anchored, anchored_at, switches, store = state
+    raw = _LAYOUT.pack(
+        _MAGIC, log.encode(), *step, before, segment, size, anchored, anchored_at, switches, store.encode()
+    )
+    return raw + crc32(raw).to_bytes(_CHECK_BYTES)  # against damage, not against programs: they have the keys in it
+
+
+def decode(block: bytes) -> LogState | None:
+    """The state of a block; ``None`` if it is not one, or is damaged.
+
+    Raises:
+        UnavailableError: it is one of a later version.
+    """
+    raw, check = block[: _LAYOUT.size], block[_LAYOUT.size :]
+    if not raw.startswith(_MAGIC):
+        _check_number(block)
+        return None
+    if len(block) != STATE_BYTES or check != crc32(raw).to_bytes(_CHECK_BYTES):
+        return None
+    _, log, number, seed, keys, before, segment, size, anchored, anchored_at, switches, store = _LAYOUT.unpack(raw)
+    step = RatchetStep(number, seed, keys[: KEYS_BYTES - number % STRIDE * KEY_BYTES])
+    name = store.rstrip(b"\0").decode()
+    return LogState(log.decode(), step, before, segment, size, anchored, anchored_at, switches, name)
+
+
+def _check_number(block: bytes) -> None:
+    """Refuse the state of a later version, unless only the number is damaged."""
+    start, number = block[: len(_NAME)], block[len(_NAME) : len(_MAGIC)]
+    if start == _NAME and number.isdigit() and decode(_MAGIC + block[len(_MAGIC) :]) is None:
+        get_log_format().check_version(int(number))
+
+
+def get_log_format() -> StoredFormat:
+    """The format that checks the numbers of logs; imported late, because writing a record does not need it."""
+    from ....model.stored_format import StoredFormat
+
+    return StoredFormat("the audit log", FORMAT)

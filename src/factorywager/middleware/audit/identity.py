@@ -1,0 +1,96 @@
+"""`describe_process`: describe this process for the audit log, whose segments contain it once for each process.
+
+Nothing of it is proved: a process can change its own name and environment.  The arguments of a command are left out,
+because they may hold secrets.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from ...stores.host_environment import detect_host_environments
+from ...system.files.reading import read_regular_file
+
+_MAX_PARENTS: Final = 8
+_MAX_READ: Final = 4096  # bytes of a file of /proc
+_UNSET_LOGIN_UID: Final = 2**32 - 1  # proc(5): the login user of a process that no login has started
+
+# Which run of which CI system this is, in the variables that GitHub, GitLab and Jenkins document.
+_CI: Final = ("GITHUB_REPOSITORY", "GITHUB_RUN_ID", "GITHUB_ACTOR", "CI_PROJECT_PATH", "CI_JOB_ID", "BUILD_TAG")
+
+
+class _Process(NamedTuple):
+    """Facts about a process, from proc(5); ``started``: in clock ticks since the system began."""
+
+    name: str
+    parent: int
+    session: int
+    started: int
+
+
+def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
+    """The known facts about this process; unknown ones are left out."""
+    me = os.getpid()
+    process = _process(me)
+    found: dict[str, Any] = {
+        "pid": me,
+        "started": process and process.started,
+        "program": sys.argv[0] if sys.argv else None,
+        "python": sys.executable,
+        "parents": _parents(process),
+        "uid": os.getuid() if hasattr(os, "getuid") else None,
+        "login": _login(),
+        "terminal": _terminal(),
+        "ssh": environment.get("SSH_CONNECTION", "").partition(" ")[0],
+        "in": [place.name for place in detect_host_environments()],
+        "ci": {name: environment[name] for name in _CI if environment.get(name)},
+    }
+    return {name: value for name, value in found.items() if value not in (None, "", [], {})}
+
+
+def _parents(process: _Process | None) -> list[str]:
+    """The names of the programs above this one, up to the one that leads the session."""
+    names: list[str] = []
+    while process is not None and process.parent > 0 and len(names) < _MAX_PARENTS:
+        leader = process.session
+        number = process.parent
+        process = _process(number)
+        if process is not None:
+            names.append(process.name)
+        if number == leader:
+            break
+    return names
+
+
+def _process(number: int) -> _Process | None:
+    text = _text(f"/proc/{number}/stat")
+    name, found, rest = text.partition(" (")[2].rpartition(") ")  # the name itself may have brackets and spaces
+    fields = rest.split()
+    return _Process(name, int(fields[1]), int(fields[3]), int(fields[19])) if found else None
+
+
+def _login() -> int | None:
+    """The user who logged in, who stays the same through su and sudo."""
+    text = _text("/proc/self/loginuid")
+    return int(text) if text.isdigit() and int(text) != _UNSET_LOGIN_UID else None
+
+
+def _terminal() -> str | None:
+    if sys.platform == "win32":
+        return None
+    for descriptor in (0, 2, 1):
+        try:
+            return os.ttyname(descriptor)
+        except OSError:  # it is none
+            continue
+    return None
+
+
+def _text(path: str) -> str:
+    try:
+        return read_regular_file(path, _MAX_READ).decode(errors="replace").strip()
+    except OSError:
+        return ""

@@ -1,0 +1,142 @@
+"""Remove the oldest segments, so that the rest can still be checked, and compress the others."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from time import time
+from typing import Final, NamedTuple
+
+from ...flow import Flow
+from ...system.files.private import remove
+from ...system.files.writing import write_atomically
+from .format.record import decode_record, draft_record, peek_time
+from .format.tree import MerkleTree
+from .log import AuditLog
+from .segments import COMPRESSED_SUFFIX, Segment, list_segments
+from .summary_files import remove_orphans
+from .walking import check_segments
+from .writing import FAILURES
+
+_LEVEL: Final = 6  # of zlib; codes and encrypted names leave it half of the bytes at best
+
+
+class PrunableSegments(NamedTuple):
+    """Segments that can be removed.
+
+    Attributes:
+        segments: these files.
+        tree: of the records in them, and of those that were removed before.
+    """
+
+    segments: list[Segment]
+    tree: MerkleTree
+
+
+def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegments:
+    """The segments whose records are all older than ``before``; never the one that is being written.
+
+    Args:
+        seed: the log's first.
+        before: seconds since 1970.
+
+    Raises:
+        StoreError: the log cannot be read.
+    """
+    old: list[Segment] = []
+    tree = read_pruned_tree(directory)
+    written = list_segments(directory)[-1:]
+    now = time() * 1e6
+    for segment, checked in check_segments(directory, seed):
+        if checked.place.step.number > tree.size:  # else one that was killed has left it
+            times = [peek_time(line) for line in checked.whole]
+            # a clock that was wrong for a while does not decide about the other records
+            is_old = any(each < before * 1e6 for each in times)
+            if segment in written or not is_old or any(before * 1e6 <= each <= now for each in times):
+                break
+            tree.add(checked.whole)
+        old.append(segment)
+    return PrunableSegments(old, tree)
+
+
+def prune(directory: str, old: PrunableSegments) -> Flow[None]:
+    """Remove segments, after writing a record of it, even if the log is off: a check expects the rest to begin where
+    that record ends.
+
+    Raises:
+        StoreError: the record cannot be written, and nothing is removed; or a file cannot be: the next call does it.
+    """
+    log = AuditLog(directory)
+    writer = yield from log.acquire()
+    try:
+        state = writer.state()
+        assert state is not None  # it has segments
+        peaks = [peak.hex() for peak in old.tree.peaks]
+        log.append(writer, state, [draft_record("pruned", {"who": log.who, "to": old.tree.size, "peaks": peaks})])
+    finally:
+        log.release()
+        log.close()
+    for segment in old.segments:
+        remove(segment.path, FAILURES)
+        remove(segment.path + COMPRESSED_SUFFIX, FAILURES)  # of one that was killed while it compressed
+    remove_orphans(directory, list_segments(directory))
+
+
+def compress_segments(directory: str, *, dry_run: bool = False) -> list[str]:
+    """Compress the finished segments; returns their names.
+
+    Raises:
+        StoreError: one cannot be read, written or removed; the next call compresses it.
+    """
+    import gzip
+
+    old = [segment for segment in list_segments(directory)[:-1] if not segment.is_compressed]
+    for segment in () if dry_run else old:
+        write_atomically(
+            segment.path + COMPRESSED_SUFFIX, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FAILURES
+        )
+        remove(segment.path, FAILURES)
+    return [segment.name for segment in old]
+
+
+def build_tree(directory: str, seed: bytes, size: int | None = None) -> MerkleTree:
+    """The tree of the log's records, or of its first ``size`` ones.
+
+    Raises:
+        StoreError: the log cannot be read.
+    """
+    return build_trees(directory, seed, [sys.maxsize if size is None else size])[0]
+
+
+def build_trees(directory: str, seed: bytes, sizes: Sequence[int]) -> list[MerkleTree]:
+    """The trees of the log's first records, for each of several sizes.
+
+    In place of a tree that the log does not have, it is that of all its records, or of all that were pruned.
+
+    Raises:
+        StoreError: the log cannot be read.
+    """
+    tree = read_pruned_tree(directory)
+    pruned = tree.copy()
+    trees = {size: pruned for size in sizes if size <= pruned.size}
+    for _, checked in check_segments(directory, seed):
+        if checked.place.step.number <= pruned.size:
+            continue
+        first, lines = tree.size, checked.whole
+        for size in sorted(size for size in {*sizes} if first < size <= first + len(lines)):
+            tree.add(lines[tree.size - first : size - first])
+            trees[size] = tree.copy()
+        tree.add(lines[tree.size - first :])
+    return [trees.get(size, tree) for size in sizes]
+
+
+def read_pruned_tree(directory: str) -> MerkleTree:
+    """The tree of the pruned records, from the latest record of a removal."""
+    for segment in reversed(list_segments(directory)):
+        data = segment.data()
+        at = data.rfind(b',"op":"pruned",')
+        if at >= 0:
+            record = decode_record(data[data.rfind(b"\n", 0, at) + 1 : data.find(b"\n", at)], None)
+            if record is not None:
+                return MerkleTree(record.members["to"], [bytes.fromhex(peak) for peak in record.members["peaks"]])
+    return MerkleTree()

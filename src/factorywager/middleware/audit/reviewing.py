@@ -1,0 +1,65 @@
+"""Find unusual activity in the audit log, compared with its earlier records."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from datetime import datetime
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from ...model import Ref
+from .format.event import AuditEvent
+from .reading import TimeCutoff
+
+_MIN_BASELINE: Final = 200  # records, before an hour without any is remarkable
+
+
+class Novelty(StrEnum):
+    """The reason for looking at a record."""
+
+    PROGRAM = "new program"
+    ENTRY = "first use of this entry by this program"
+    HOUR = "an hour in which nothing was recorded before"
+    FAILED = "failed"
+    DAMAGED = "not as it was written"
+
+
+class UnusualEvent(NamedTuple):
+    """A record, and the first reason that applies to it."""
+
+    why: Novelty
+    event: AuditEvent
+
+
+def find_unusual_events(events: Iterable[tuple[AuditEvent, bool]], since: float) -> list[UnusualEvent]:
+    """The remarkable records from ``since`` on, by `TimeCutoff`.
+
+    Args:
+        events: all records of the log, in order, and whether each is as it was written.
+        since: seconds since 1970; earlier records define what is usual.
+    """
+    programs: set[str] = set()
+    uses: set[tuple[str, Ref]] = set()
+    hours: Counter[int] = Counter()
+    clock, found = TimeCutoff(since), list[UnusualEvent]()
+    for event, trusted in events:
+        program = str(event.who.get("program", ""))
+        hour = datetime.fromtimestamp(event.record.time / 1e6).hour
+        entries = {(program, ref) for ref in event.refs}
+        if clock.is_before(event.record.time):
+            found.clear()
+        elif not trusted:
+            found.append(UnusualEvent(Novelty.DAMAGED, event))
+        elif event.failed:
+            found.append(UnusualEvent(Novelty.FAILED, event))
+        elif program not in programs:
+            found.append(UnusualEvent(Novelty.PROGRAM, event))
+        elif not entries <= uses:
+            found.append(UnusualEvent(Novelty.ENTRY, event))
+        elif hours.total() >= _MIN_BASELINE and not hours[hour]:
+            found.append(UnusualEvent(Novelty.HOUR, event))
+        programs.add(program)
+        uses |= entries
+        hours[hour] += 1
+    return found

@@ -1,0 +1,181 @@
+"""`summarize_log`: which programs used which entries, and when, without decoding any record twice.
+
+Each segment has a `SegmentSummary`, which `summary_files` caches.  A summary depends only on its segment's bytes and
+the log's seed, so it stays valid as the clock moves and as other segments come and go.  It makes no claim that the
+records are
+intact: `verifying` checks that, and never reads a summary.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from array import array
+from collections.abc import Iterator
+from hashlib import sha256
+from time import time_ns
+from typing import Final, NamedTuple
+
+from ...model import Ref
+from .format.event import AuditEvent
+from .format.ratchet import RatchetStep, first_step
+from .format.record import LogRecord, decode_record
+from .reading import METADATA_OPS, LineKeys, find_window, read_processes, read_times
+from .segments import Segment, find_segment_start, list_segments
+from .summary_files import AuditAction, Occurrences, SegmentSummary, SummaryFiles, remove_orphans
+
+_SETTLE_NANOSECONDS: Final = (
+    3 * 10**9
+)  # nanoseconds: within one tick of a file system's clock, two writes get the same timestamp
+_MAX_TIME: Final = 253_402_214_400 * 10**6  # the last day that a `datetime` can hold, in microseconds since 1970
+
+
+class Activity(NamedTuple):
+    """What a log has recorded since a certain time.
+
+    Attributes:
+        segments: the actions in each segment, in the log's order.
+        reaches: whether the log has records from before that time.
+    """
+
+    segments: list[dict[AuditAction, Occurrences]]
+    reaches: bool
+
+
+def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = True) -> Activity:
+    """Group the records that `LogReader.latest` returns, as far as they refer to entries.
+
+    Args:
+        seed: the log's first.
+        since: seconds since 1970.
+        save: whether to update the cached summaries.
+
+    Raises:
+        StoreError: the log cannot be read.
+    """
+    files, start = SummaryFiles(directory, seed, is_writable=save), first_step(seed)
+    parts = list_segments(directory)
+    if save:
+        remove_orphans(directory, parts)
+    summaries = [_summarize_segment(part, files, start) for part in parts]
+    at, line = find_window((summary.times for summary in summaries), since)
+    found = [summary.actions for summary in summaries[at:]]
+    if line:
+        found[0] = dict(_drop_earlier(found[0], line))
+    return Activity(found, (at, line) != (0, 0))
+
+
+def _drop_earlier(actions: dict[AuditAction, Occurrences], start: int) -> Iterator[tuple[AuditAction, Occurrences]]:
+    for action, each in actions.items():
+        if pairs := [(time, line) for time, line in zip(*each, strict=True) if line >= start]:
+            yield action, _pack_occurrences(pairs)
+
+
+def _summarize_segment(segment: Segment, files: SummaryFiles, start: RatchetStep) -> SegmentSummary:
+    """
+    Args:
+        start: the keys of record 0.
+    """
+    stamp = _stamp_file(segment.path)  # before reading: a write in between must invalidate it
+    cached = files.load(segment)
+    if cached is not None and stamp and cached.stamp == stamp:
+        return cached
+    data = segment.data()
+    summary = cached
+    if summary is None or not summary.size or summary.digest != _hash_prefix(data, summary.size):
+        summary = _begin_summary(data, start)
+    end = data.rfind(b"\n") + 1  # an unfinished line may still grow, so it is read every time
+    summary = _extend_summary(summary, data, end, start)
+    summary = summary._replace(stamp=stamp if end == len(data) else "")
+    if cached is None or (summary.digest, summary.stamp) != (cached.digest, cached.stamp):
+        files.save(segment, summary)
+    return _extend_summary(summary, data, len(data), start)
+
+
+def _stamp_file(path: str) -> str:
+    """A text that changes whenever the file does; empty if the file system cannot promise that."""
+    if sys.platform == "win32":  # st_ctime is the creation time there, and programs can set st_mtime
+        return ""
+    try:
+        found = os.lstat(path)
+    except OSError:  # reading it raises the reason
+        return ""
+    if time_ns() - found.st_ctime_ns < _SETTLE_NANOSECONDS:
+        return ""
+    return f"{found.st_dev} {found.st_ino} {found.st_size} {found.st_mtime_ns} {found.st_ctime_ns}"
+
+
+def _hash_prefix(data: bytes, size: int) -> str:
+    return sha256(memoryview(data)[:size]).hexdigest()
+
+
+def _begin_summary(data: bytes, start: RatchetStep) -> SegmentSummary:
+    """The summary of none of a segment's lines."""
+    place = find_segment_start(data, start)
+    return SegmentSummary("", 0, _hash_prefix(data, 0), start if place is None else place.step, array("q"), {}, b"{}")
+
+
+def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: RatchetStep) -> SegmentSummary:
+    """The summary of a segment's first ``end`` bytes, from that of fewer."""
+    if end == summary.size:
+        return summary
+    lines = data[summary.size : end].removesuffix(b"\n").split(b"\n")
+    programs = summary.decode_programs()
+    for who, members in read_processes(lines).items():
+        program = str(members.get("program", ""))
+        if programs.setdefault(who, program) != program:  # it applies to the earlier records too
+            return _extend_summary(_begin_summary(data, start), data, end, start)
+    added = _group_records(lines, summary, programs)
+    actions = dict(summary.actions)
+    for action, pairs in added.items():
+        earlier = zip(*actions[action], strict=True) if action in actions else ()
+        actions[action] = _pack_occurrences([*earlier, *pairs])
+    times = summary.times + read_times(lines)
+    return SegmentSummary(
+        "", end, _hash_prefix(data, end), summary.step, times, actions, SegmentSummary.encode_programs(programs)
+    )
+
+
+def _group_records(
+    lines: list[bytes], before: SegmentSummary, programs: dict[str, str]
+) -> dict[AuditAction, list[tuple[int, int]]]:
+    """The time and line of each record that refers to entries.
+
+    Args:
+        before: of the lines in front of these.
+        programs: of each process; one without a description is added, so that a late description is noticed.
+    """
+    keys = LineKeys(before.step)
+    found: dict[AuditAction, list[tuple[int, int]]] = {}
+    alike: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
+    for number, line in enumerate(lines, len(before.times)):
+        record = None if b',"op":"who",' in line[:64] else decode_record(line, keys.find_step(line))
+        if record is None or record.op in METADATA_OPS or not 0 < record.time < _MAX_TIME:
+            continue
+        members = record.members
+        program = programs.setdefault(str(members.get("who")), "")
+        key = repr((record.op, members.get("by", ""), program, members.get("of")))
+        if key not in alike:
+            action = _describe_record(record, program)
+            alike[key] = found.setdefault(action, []) if action.refs else []
+        alike[key].append((record.time, number))
+    return found
+
+
+def _describe_record(record: LogRecord, program: str) -> AuditAction:
+    event = AuditEvent("", record, {"program": program})
+    return AuditAction(record.op, str(record.members.get("by", "")), event.program, _list_refs(event))
+
+
+def _list_refs(event: AuditEvent) -> tuple[Ref, ...]:
+    """An event's entries, sorted; none if its unencrypted names were changed into something else."""
+    try:
+        refs = event.refs
+    except (AttributeError, TypeError, ValueError):
+        return ()
+    return tuple(sorted(refs)) if all(type(service) is type(name) is str for service, name in refs) else ()
+
+
+def _pack_occurrences(pairs: list[tuple[int, int]]) -> Occurrences:
+    times, lines = zip(*sorted(pairs), strict=True)
+    return Occurrences(array("q", times), array("I", lines))

@@ -1,0 +1,161 @@
+"""Cache which segments were verified, so that the next check only has to hash their bytes.
+
+Checking each record takes ten times as long as hashing the segment. The cache has a MAC under a key derived from the
+log's seed; a program that can forge it can forge the log too.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Mapping
+from hashlib import blake2b, sha256
+from typing import Final, NamedTuple
+
+from ...errors import StoreError
+from ...system.files.private import read_private
+from ...system.files.writing import write_atomically
+from .format.checking import CheckedSegment, RecordPosition, SegmentLines, check_segment
+from .format.ratchet import advance_to
+from .writing import FAILURES
+
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes; a segment has some 200, and stands for 16 MiB
+_NAME: Final = "checked"
+
+
+class IntactSegment(NamedTuple):
+    """A segment, or a prefix of one, that has all its records and none that need reporting.
+
+    Attributes:
+        size: how many bytes it has.
+        sum: their hash.
+        first: the number of its first record.
+        before: the code of the record before that.
+        end: the number of the record after its last.
+        last: the code of its last record.
+    """
+
+    size: int
+    sum: str
+    first: int
+    before: str
+    end: int
+    last: str
+
+    def begins_at(self, place: RecordPosition) -> bool:
+        """Whether it begins there."""
+        return (self.first, self.before.encode()) == (place.step.number, place.before)
+
+
+class VerifiedSegments:
+    """The cache of segments that earlier checks found intact.
+
+    Args:
+        seed: the log's initial seed.
+    """
+
+    def __init__(self, directory: str, seed: bytes) -> None:
+        self._path = f"{directory}{os.sep}{_NAME}"
+        self._key = blake2b(b"checked segments", key=seed, digest_size=32).digest()
+        self._known = self._read()
+        self._found: dict[str, IntactSegment] = {}
+
+    def check(
+        self,
+        name: str,
+        data: bytes,
+        unpack: Callable[[bytes], bytes] | None,
+        place: RecordPosition,
+        limit: Callable[[], int],
+    ) -> CheckedSegment:
+        """Check a segment, and remember it if it is whole.
+
+        Args:
+            data: the bytes of its file.
+            unpack: decompresses them; ``None`` if they are not compressed.
+            place: where the segment before it ends.
+            limit: see `checking.check_segment`.
+        """
+
+        def check_all() -> CheckedSegment:
+            return check_segment(_lines(data, unpack), place, limit())
+
+        whole, known = self._known.get(name), None
+        if whole is None or not _is_unchanged(whole, data, place):
+            checked = check_all()
+        else:
+            known = SegmentLines(lambda: _lines(data[: whole.size], unpack), whole.end - whole.first)
+            checked = check_segment(
+                data[whole.size :], RecordPosition(advance_to(place.step, whole.end), whole.last.encode()), limit()
+            )
+            if checked.damages or checked.notable:  # whose places are counted from the segment's beginning
+                checked = check_all()
+            else:
+                checked = checked._replace(whole=[*known, *checked.whole] if checked.whole else known)
+        if not checked.damages and not checked.notable:
+            same = whole is not None and checked.whole is known
+            self._found[name] = whole if whole is not None and same else summarize_intact(data, place, checked.place)
+        return checked
+
+    def knows(self, name: str) -> bool:
+        """Whether a segment was whole before."""
+        return name in self._known
+
+    def add_verified(
+        self, name: str, whole: IntactSegment, place: RecordPosition, read: Callable[[], bytes]
+    ) -> CheckedSegment:
+        """Remember a segment that another process has just found whole; returns what `check_segment` would.
+
+        Args:
+            read: returns its lines.
+        """
+        self._found[name] = whole
+        end = RecordPosition(advance_to(place.step, whole.end), whole.last.encode())
+        return CheckedSegment(end, SegmentLines(read, whole.end - whole.first), [], {})
+
+    def save(self) -> None:
+        """Keep the results of this check, if possible."""
+        if self._found == self._known:
+            return
+        text = json.dumps(self._found).encode()
+        try:
+            write_atomically(self._path, self._compute_mac(text) + text, 0o600, FAILURES)
+        except StoreError:  # the next check takes longer
+            return
+
+    def _read(self) -> Mapping[str, IntactSegment]:
+        block = bytearray(_MAX_FILE_SIZE)
+        try:
+            found = read_private(self._path, memoryview(block), FAILURES)
+        except StoreError:
+            return {}
+        raw = b"" if found is None else bytes(block[: found.st_size])
+        code, text = raw[:64], raw[64:]
+        if not text or code != self._compute_mac(text):
+            return {}
+        try:
+            return {name: IntactSegment(*each) for name, each in json.loads(text).items()}
+        except (ValueError, TypeError, AttributeError):  # another version's
+            return {}
+
+    def _compute_mac(self, text: bytes) -> bytes:
+        return blake2b(text, key=self._key, digest_size=32).hexdigest().encode()
+
+
+def summarize_intact(data: bytes, place: RecordPosition, end: RecordPosition) -> IntactSegment:
+    """The summary of a segment that is whole from one place to another."""
+    first, last = place.step.number, end.step.number
+    return IntactSegment(len(data), _hash(data), first, place.before.decode(), last, end.before.decode())
+
+
+def _is_unchanged(whole: IntactSegment, data: bytes, place: RecordPosition) -> bool:
+    """Whether a segment that begins at this place still begins with the bytes that were found whole."""
+    return whole.begins_at(place) and whole.size <= len(data) and whole.sum == _hash(data[: whole.size])
+
+
+def _lines(data: bytes, unpack: Callable[[bytes], bytes] | None) -> bytes:
+    return data if unpack is None else unpack(data)
+
+
+def _hash(data: bytes) -> str:
+    return sha256(data).hexdigest()  # where the processor has instructions for it, three times as fast as BLAKE2b

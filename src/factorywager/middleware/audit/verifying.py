@@ -1,0 +1,218 @@
+"""Check an audit log for missing or modified records, and compare it with its anchors.
+
+The MACs reveal changes within the log. Truncation is only detected against an anchor outside its files (`anchors`). So
+the result is never just "intact". It says how far the log is confirmed complete and by which anchor, how many later
+records are valid but unconfirmed, and which anchors were unavailable.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...errors import StoreError
+from ...flow import Flow
+from ...model.ref import describe_store
+from . import anchors
+from .anchors import LogAnchor
+from .format.checking import CheckedSegment
+from .format.record import CODE, NO_CODE, LogRecord, draft_record, peek_number
+from .log import AuditLog
+from .segments import COMPRESSED_SUFFIX
+from .switching import read_seed
+from .walking import check_segments
+
+if TYPE_CHECKING:
+    from .. import BaseOperations
+    from .format.state import LogState
+
+
+_ACCEPTED: Final = "accepted"  # the operation of a record that names known faults
+_ROUNDS: Final = 3  # writing after a damage shows it in another form, once
+
+
+class LogFault(NamedTuple):
+    """Something in a log that is not as it was written; see `Damage`.
+
+    Attributes:
+        where: the file; or the memory that disagrees with the log.
+    """
+
+    where: str
+    line: int
+    lines: int
+    first: int
+    missing: int
+
+    def __str__(self) -> str:
+        last = self.first + self.missing - 1
+        which = f"record {last:,} is" if self.missing == 1 else f"records {self.first:,} to {last:,} are"
+        if not self.line:
+            return f"the log does not match {describe_witness(self.where)}: {which} missing or replaced"
+        if not self.missing:
+            return (
+                f"{self.where}:{self.line}: {self.lines} {'line does' if self.lines == 1 else 'lines do'} not "
+                f"belong to this log"
+            )
+        return f"{self.where}:{self.line}: {which} {'modified or missing' if self.lines else 'missing'}"
+
+
+def describe_witness(by: str) -> str:
+    """`AnchorWitness.by`, which is also a value in JSON, as a message shows it."""
+    names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
+    return names.get(by, describe_store(by))
+
+
+class AnchorWitness(NamedTuple):
+    """An anchor and the name of the place that holds it."""
+
+    by: str
+    anchor: LogAnchor
+
+
+class LogVerdict(NamedTuple):
+    """The result of a check.
+
+    Attributes:
+        records: how many are there and whole.
+        end: the number that the next record gets, as far as the files show.
+        faults: what is wrong.
+        complete: the memory that reaches furthest; ``None`` if there is none, or something is wrong.
+        unasked: the memories that could not answer, and why.
+        notes: records about the log itself: when it was off, what could not be recorded.
+        accepted: what is wrong, and was accepted; see `accept`.
+    """
+
+    records: int
+    end: int
+    faults: list[LogFault]
+    complete: AnchorWitness | None
+    unasked: dict[str, str]
+    notes: list[LogRecord]
+    accepted: list[LogFault] = []  # noqa: RUF012 - it is never changed
+
+
+def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
+    """Check a log.
+
+    Args:
+        operations: of the store that has the log's seed.
+        state: the log's, which may have grown since.
+
+    Raises:
+        NotFoundError: the store does not have the seed.
+        StoreError: the store, or the log, cannot be read.
+    """
+    seed = yield from read_seed(operations, state)
+    unasked: dict[str, str] = {}
+    witnesses = [AnchorWitness("the log's state", LogAnchor(state.step.number, state.before, 0))]
+    for by, asked in (
+        ("the kernel", _read_kernel_anchor(state.log)),
+        (state.store, anchors.read_from_store(operations, state.log)),
+    ):
+        try:
+            anchor = yield from asked
+        except StoreError as error:
+            unasked[by] = error.message
+        else:
+            if anchor is None:
+                unasked[by] = "it has no checkpoint of this log yet"
+            else:
+                witnesses.append(AnchorWitness(by, anchor))
+    return _verify_segments(directory, seed, witnesses)._replace(unasked=unasked)
+
+
+def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
+    yield from ()
+    return anchors.read_from_kernel(log)
+
+
+def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]) -> LogVerdict:
+    """
+    Args:
+        witnesses: the log's own first.
+    """
+    records = end = 0
+    accepted: dict[int, LogRecord] = {}
+    faults: list[LogFault] = []
+    notes: list[LogRecord] = []
+    codes = {0: NO_CODE}
+    for segment, checked in check_segments(directory, seed):
+        records += len(checked.whole)
+        end = checked.place.step.number
+        notes += checked.notable.values()
+        for note in checked.notable.values():
+            if note.op == _ACCEPTED and _is_authentic(note, checked):  # else a program could accept its own changes
+                accepted[note.number] = note
+        faults += [
+            LogFault(segment.name, *damage)
+            for damage in checked.damages
+            if damage.missing or damage.line + damage.lines not in checked.notable  # else a killed writer's
+        ]
+        for _, (number, *_) in witnesses:
+            if number not in codes and (code := _find_mac_before(checked, number)) is not None:
+                codes[number] = code
+    pruned = max((int(note.members["to"]) for note in notes if note.op == "pruned"), default=0)
+    # a prune may be under way, or was killed: then not all of those are gone yet
+    faults = [fault for fault in faults if not (fault.missing and fault.first + fault.missing <= pruned)]
+    for note in notes:
+        if note.op == "replaced":
+            faults.append(_make_mismatch_fault(note.members["by"], note.number, note.members["records"]))
+    for by, (number, code, _) in witnesses:
+        if codes.get(number) != code and number > pruned:
+            faults.append(_make_mismatch_fault(by, end, number))
+    known = {tuple(each) for note in accepted.values() for each in note.members["faults"]}
+    left = [fault for fault in faults if _normalize_fault(fault) not in known]
+    best = max(witnesses[1:], key=lambda one: one.anchor.number, default=None)
+    return LogVerdict(
+        records, end, left, None if left else best, {}, notes, [fault for fault in faults if fault not in left]
+    )
+
+
+def accept(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
+    """Record the log's present faults as known: later checks report only others.
+
+    Returns:
+        The result of a new check.
+
+    Raises:
+        StoreError: the store, or the log, cannot be read or written.
+    """
+    verdict = yield from verify(operations, directory, state)
+    log = AuditLog(directory)
+    try:
+        for _ in range(_ROUNDS):
+            if not verdict.faults:
+                break
+            writer = yield from log.acquire()
+            try:
+                found = [list(_normalize_fault(fault)) for fault in verdict.faults]
+                state = log.append(writer, writer.state() or state, [draft_record(_ACCEPTED, {"faults": found})])
+            finally:
+                log.release()
+            verdict = yield from verify(operations, directory, state)
+    finally:
+        log.close()
+    return verdict
+
+
+def _normalize_fault(fault: LogFault) -> tuple[object, ...]:
+    """A fault as it is recorded: the same before and after its file is compressed."""
+    return (fault.where.removesuffix(COMPRESSED_SUFFIX), *fault[1:])
+
+
+def _is_authentic(note: LogRecord, checked: CheckedSegment) -> bool:
+    """Whether a record is one, and not only a line that looks so."""
+    return any(peek_number(line) == note.number for line in checked.whole)
+
+
+def _make_mismatch_fault(by: str, end: int, number: int) -> LogFault:
+    """The fault that ``by`` remembers ``number`` records, and the log has others, or only ``end``."""
+    return LogFault(by, 0, 0, min(end, number - 1), max(1, number - end))
+
+
+def _find_mac_before(checked: CheckedSegment, number: int) -> bytes | None:
+    """The code of the last record before this number; ``None`` if it is not in this segment."""
+    if checked.place.step.number <= number:
+        return checked.place.before if checked.place.step.number == number and checked.whole else None
+    mark = b'{"n":%d,' % (number - 1)
+    return next((line[CODE] for line in reversed(checked.whole) if line.startswith(mark)), None)

@@ -1,0 +1,139 @@
+"""`check_segments`: check the segments of a log in order; if many were never checked, several at once.
+
+A segment contains the place where it begins, so it can be checked before those in front of it.  Afterwards that place
+is compared with their end.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NoReturn
+
+from .format.checking import CheckedSegment, RecordPosition, check_segment
+from .format.ratchet import RatchetStep, first_step
+from .format.record import NO_CODE, peek_number
+from .segments import Segment, decompress_segment, find_segment_start, list_segments
+from .verified_segments import IntactSegment, VerifiedSegments, summarize_intact
+from .writing import read_log_state
+
+_PARALLEL_THRESHOLD: Final = (
+    1 << 25
+)  # bytes that one process checks in less time than it takes to start others and to hear of them
+
+
+def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:
+    """Check one segment after the other; of those that were whole before, only that the bytes are the same.
+
+    Args:
+        seed: the log's first.
+
+    Raises:
+        StoreError: a file cannot be read.
+    """
+
+    def limit() -> int:  # asked after the data was read: no record there has a higher number
+        state = read_log_state(directory)
+        return 0 if state is None else state.step.number
+
+    start, checks = first_step(seed), VerifiedSegments(directory, seed)
+    parts = list_segments(directory)
+    new = [part for part in parts if not checks.knows(part.name)]
+    found = _check_in_parallel(new, start, limit()) if sum(part.size for part in new) > _PARALLEL_THRESHOLD else {}
+    place = RecordPosition(start, NO_CODE)
+    for part in parts:
+        whole = found.get(part.name)
+        if whole is not None and whole.begins_at(place):
+            checked = checks.add_verified(part.name, whole, place, part.data)
+        else:
+            checked = checks.check(
+                part.name, part.raw(), decompress_segment if part.is_compressed else None, place, limit
+            )
+        yield part, checked
+        place = checked.place
+    checks.save()
+
+
+def _check_in_parallel(parts: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, IntactSegment]:
+    """The segments that are whole; each core checks its share.
+
+    The share of a process that was killed is missing, and is checked afterwards.
+    """
+    cores = 1
+    if sys.platform == "linux":  # elsewhere a fork is not safe, or not there
+        cores = len(os.sched_getaffinity(0))
+    count = min(cores, len(parts))
+    if count < 2:
+        return {}
+    shares = [parts[len(parts) * at // count : len(parts) * (at + 1) // count] for at in range(count)]
+    helpers: list[_CheckWorker] = []
+    try:
+        for share in shares[1:]:
+            helpers.append(_CheckWorker(share, start, limit))
+        found = _check(shares[0], start, limit)
+        for helper in helpers:
+            found.update(helper.found())
+        return found
+    except OSError:  # the system allows no further process
+        return {}
+    finally:
+        for helper in helpers:
+            helper.end()
+
+
+class _CheckWorker:
+    """A forked process that checks a share."""
+
+    def __init__(self, share: Sequence[Segment], start: RatchetStep, limit: int) -> None:
+        from ...system.supervision.child import fork_child
+
+        self._read, write = os.pipe()
+
+        def work() -> NoReturn:
+            with os.fdopen(write, "w") as pipe:
+                json.dump(_check(share, start, limit), pipe)
+            os._exit(0)
+
+        try:
+            self._pid = fork_child(work)
+        except BaseException:
+            os.close(self._read)
+            raise
+        finally:
+            os.close(write)
+
+    def found(self) -> dict[str, IntactSegment]:
+        with os.fdopen(self._read, closefd=False) as pipe, suppress(ValueError):  # of one that was killed, half of it
+            return {name: IntactSegment(*each) for name, each in json.load(pipe).items()}
+        return {}
+
+    def end(self) -> None:
+        os.close(self._read)
+        if sys.platform != "win32":
+            os.kill(self._pid, signal.SIGKILL)
+        os.waitpid(self._pid, 0)
+
+
+def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, IntactSegment]:
+    """Those of the segments that are whole, if they begin where they claim.
+
+    Args:
+        step: the keys of a record before them all.
+        limit: no record has this number yet.
+    """
+    found = {}
+    for part in parts:
+        raw = part.raw()
+        data = decompress_segment(raw) if part.is_compressed else raw
+        number = peek_number(data)
+        place = find_segment_start(data, step) if number is not None and step.number <= number < limit else None
+        if place is not None:
+            checked = check_segment(data, place, limit)
+            step = checked.place.step
+            if not checked.damages and not checked.notable:
+                found[part.name] = summarize_intact(raw, place, checked.place)
+    return found

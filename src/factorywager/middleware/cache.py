@@ -1,0 +1,323 @@
+"""An in-process cache of values, kept in protected memory until the store changes.
+
+The cache is coherent, not just timed. A `Coherent` store publishes a stamp of its state, and a value is returned only
+while the stamp equals the one under which it was read. Any change clears the whole cache, because stores cannot always
+tell which secret changed, and they rarely change.
+
+A change by another process is seen after the store's signal arrives (Secret Service) or immediately (vault, memory),
+and at the latest after ``seconds``. GNOME Keyring does not signal two changes, which are therefore only seen after
+``seconds``: a value set on the item itself (``SetSecret``, which Seahorse uses, but Bun and secret-tool do not), and a
+new default collection, if both collections hold the secret.
+"""
+
+from __future__ import annotations
+
+import threading
+import weakref
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import count
+from os import getpid
+from time import monotonic
+from typing import TYPE_CHECKING, Any, cast
+
+from ..flow import Flow, Lock, OneAtATime, forks
+from ..flow.request import MAX_TIMEOUT
+from ..model import Ref, Secret
+from ..model.arena import Arena
+from ..model.named_tuple import NamedTuple
+from ..model.partial_values import PartialValues
+from ..stores import isolation
+from ..stores.abilities import Coherent, Stamp, Stamps
+from ..stores.store import Store, Terms
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+_ARENA_BYTES = 1024 * 1024
+_NEVER = object()  # equal to no stamp, and to no absent one
+
+
+class CacheSnapshot(NamedTuple):
+    """The state of the store, and of the cache, before a read; reads are numbered as they begin."""
+
+    stamp: Stamp | None
+    clears: int
+    number: int
+
+
+class _ReadCounter:
+    """The number of reads of one entry from the cache.  ``add`` is one step for every thread, so that none is lost."""
+
+    __slots__ = ("_last", "add")
+
+    def __init__(self) -> None:
+        self.add = count(1).__next__
+        self._last = 0
+
+    def take(self) -> int:
+        """The reads since the last call; under the cache's lock."""
+        number = self.add()
+        reads, self._last = number - 1 - self._last, number
+        return reads
+
+
+class _Entry:
+    """A cached value's location in the arena, its expiry time, and whether it is being wiped."""
+
+    __slots__ = ("count", "gone", "place", "text", "until")
+
+    def __init__(self, place: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
+        self.place = place
+        self.text = text
+        self.until = until
+        self.count = counter.add
+        self.gone = False
+
+
+class Cache:
+    """Cached values by service and name.
+
+    Args:
+        seconds: how long a value is kept at most.
+    """
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = min(seconds, MAX_TIMEOUT)
+        self._clears = 0
+        self._reset()
+        forks.reset_in_child(self)
+        isolation.close_at_change(self)
+
+    def _reset(self) -> None:
+        self._process = getpid()
+        self._arena: Arena | None = None
+        self._entries: dict[Any, _Entry] = {}
+        self._counters: dict[Ref, _ReadCounter] = {}
+        self._numbers = count()
+        self._not_before: dict[Ref, int] = {}  # what was read by one that began earlier is not kept
+        self._stamps: Stamps | None = None
+        self._stamp: object = _NEVER
+        self._alarm: threading.Timer | None = None
+        self._lock = OneAtATime("the cache")
+        self._starting = Lock("the cache's change watcher")
+
+    def lookup(self, key: Any) -> str | None:
+        """Return the cached value of ``(service, name)`` if it is still valid. Never blocks or calls the store."""
+        if getpid() != self._process:
+            forks.detect_fork()
+        entry, stamps = self._entries.get(key), self._stamps
+        if entry is None or stamps is None:
+            return None
+        stamp = stamps.stamp
+        if stamp != self._stamp:
+            self._invalidate_if_changed(stamp)
+            return None
+        if monotonic() >= entry.until:
+            self._drop_expired()
+            return None
+        try:
+            text = entry.text()
+        except UnicodeDecodeError:  # not text; or another value's bytes, see below
+            return None
+        # Another thread may have wiped this place, and put another value in it, while we read it.
+        if entry.gone:
+            return None
+        entry.count()
+        return text
+
+    def lookup_all(self, service: Any, names: Sequence[Any]) -> PartialValues[str] | None:
+        """The values of all these names, or ``None``.  The stamp is read once; on a vault that is most of the cost."""
+        if getpid() != self._process:
+            forks.detect_fork()
+        stamps, find, now = self._stamps, self._entries.get, monotonic()
+        if stamps is None:
+            return None
+        stamp = stamps.stamp
+        if stamp != self._stamp:
+            self._invalidate_if_changed(stamp)
+            return None
+        seen: list[_Entry] = []
+        values: PartialValues[str] = PartialValues()
+        try:
+            for name in names:
+                entry = find((service, name))
+                if entry is None or now >= entry.until:
+                    return None
+                values[name] = entry.text()
+                seen.append(entry)
+        except UnicodeDecodeError:
+            return None
+        for entry in seen:
+            if entry.gone:  # as in `lookup`: what has been wiped meanwhile may have been read as something else
+                return None
+        for entry in seen:
+            entry.count()
+        return values
+
+    @property
+    def empty(self) -> bool:
+        """Whether no value is kept.
+
+        .. versionadded:: 1.4
+        """
+        return not self._entries
+
+    def take_counts(self) -> dict[Ref, int]:
+        """The number of reads of each entry from here since the last call; entries without any are left out.
+
+        Exact, for every thread.  A name that one bulk read names twice counts twice.
+
+        .. versionadded:: 1.4
+        """
+        with self._lock:
+            counts = {ref: counter.take() for ref, counter in self._counters.items()}
+            self._counters = {ref: counter for ref, counter in self._counters.items() if ref in self._entries}
+        return {ref: reads for ref, reads in counts.items() if reads}
+
+    def take_snapshot(self, store: Store, terms: Terms) -> Flow[CacheSnapshot]:
+        """Note the state before the store is read: what is read is kept if nothing changes from here on."""
+        stamps = self._stamps
+        if (stamps is None or stamps.stamp is None) and (follow := _get_stamps_function(store)) is not None:
+            yield self._starting.acquire(terms.deadline)  # once, not once for each of the first readers
+            try:
+                if self._stamps is stamps:
+                    self._stamps = yield from follow(terms)
+                    if stamps is not None:
+                        stamps.close()
+            finally:
+                self._starting.release()
+        stamps = self._stamps
+        clears, number = self._clears, next(self._numbers)
+        return CacheSnapshot(None if stamps is None else self._invalidate_if_changed(stamps.stamp), clears, number)
+
+    def clear(self) -> None:
+        """Wipe every value; what is being read right now is not kept either."""
+        with self._lock:
+            self._clears += 1
+            self._empty()
+
+    def close(self) -> None:
+        """Clear, and stop following the store."""
+        self.clear()
+        stamps, self._stamps = self._stamps, None
+        if stamps is not None:
+            stamps.close()
+        alarm, self._alarm = self._alarm, None
+        if alarm is not None:
+            alarm.cancel()
+
+    def __del__(self) -> None:
+        alarm = self.__dict__.get("_alarm")
+        if alarm is not None:
+            alarm.cancel()  # else its thread would wait for as long as values are kept
+
+    def put(self, ref: Ref, secret: Secret, snapshot: CacheSnapshot) -> None:
+        """Cache a value that was read after ``snapshot``, unless something has changed since.
+
+        A reader must never see an older value after a newer one. The store's signal may still be in transit when the
+        first reads see a change, and there is no telling which of several concurrent reads saw the newer state. So if a
+        value cannot be cached, or differs from the cached one, only reads that start later may fill the cache.
+        """
+        seconds = self._seconds if secret.expires is None else min(self._seconds, _seconds_until(secret.expires))
+        with self._lock, secret.bytes as view:
+            if len(view) > _ARENA_BYTES or seconds <= 0:  # reading an expired value warns each time
+                return
+            if self._arena is None:
+                self._arena = Arena(_ARENA_BYTES)
+            now = monotonic()
+            entry = self._entries.get(ref)
+            known = entry is not None and now < entry.until
+            if entry is not None and known and self._arena.holds(entry.place, view):
+                return
+            if entry is not None:
+                self._drop(ref)
+            stale = snapshot.clears != self._clears or snapshot.stamp != self._stamp
+            if known or stale or snapshot.number < self._not_before.get(ref, 0):
+                self._not_before[ref] = next(self._numbers)
+                return
+            place = self._arena.put(view)
+            if place is None:  # full: begin anew, with this one
+                self._empty()
+                place = self._arena.put(view)
+            assert place is not None
+            counter = self._counters.setdefault(ref, _ReadCounter())
+            self._entries[ref] = _Entry(place, self._arena.reader(place), now + seconds, counter)
+            self._schedule_expiry()
+
+    def _invalidate_if_changed(self, stamp: Stamp | None) -> Stamp | None:
+        """Clear the cache if the stamp has changed. A missing stamp does not count as a change."""
+        with self._lock:
+            if stamp is not None and stamp != self._stamp:
+                self._empty()
+                self._stamp = stamp
+        return stamp
+
+    def _empty(self) -> None:
+        entries, self._entries = self._entries, {}
+        self._not_before.clear()
+        for entry in entries.values():
+            entry.gone = True  # before anything is zeroed: see `lookup`
+        if self._arena is not None:
+            self._arena.clear()
+
+    def _drop(self, key: Any) -> None:
+        entry = self._entries.pop(key)
+        entry.gone = True
+        if self._arena is not None:
+            self._arena.wipe(entry.place)
+
+    def _drop_expired(self) -> None:
+        """Wipe what is too old."""
+        with self._lock:
+            now = monotonic()
+            for key in [key for key, entry in self._entries.items() if entry.until <= now]:
+                self._drop(key)
+
+    def _schedule_expiry(self) -> None:
+        """Have the oldest value wiped when its time is up, even without another read."""
+        if self._alarm is None and self._entries:
+            left = min(entry.until for entry in self._entries.values()) - monotonic()
+            self._alarm = threading.Timer(max(0.0, left), _on_timer, (weakref.ref(self),))
+            self._alarm.daemon = True
+            try:
+                self._alarm.start()
+            except RuntimeError:  # no further thread can be started, so the values would not be wiped in time
+                self._alarm = None
+                self._empty()
+
+    def _expire(self) -> None:
+        self._drop_expired()
+        with self._lock:
+            self._alarm = None
+            self._schedule_expiry()
+
+    def after_fork(self) -> None:
+        """Begin anew: a forked child has no values, and no thread that follows the store."""
+        if self._arena is not None:
+            self._arena.disown()
+        self._reset()
+
+
+def _get_stamps_function(store: Store) -> Callable[[Terms], Flow[Stamps | None]] | None:
+    """The function that returns the store's stamps; ``None`` if it has none."""
+    if isinstance(store, Coherent):
+        return store.stamps
+    if hasattr(store, "pulse"):  # written for version 1.3
+        from ..stores import legacy
+
+        return partial(legacy.start_pulse_stamps, cast("legacy.Coherent", store))
+    return None
+
+
+def _seconds_until(expires: datetime) -> float:
+    """Seconds until a value expires."""
+    from datetime import UTC, datetime
+
+    return (expires - datetime.now(UTC)).total_seconds()
+
+
+def _on_timer(reference: weakref.ref[Cache]) -> None:
+    cache = reference()
+    if cache is not None:
+        cache._expire()

@@ -1,0 +1,126 @@
+"""The middleware that fills and clears the cache, and the fast path by which a facade reads from it.
+
+The fast path runs before the middleware, because a cache hit takes 0.4 µs, less than creating one flow. No read goes
+unreported: if a middleware or an observer needs every read, a hit also passes through the stack without calling the
+store. Otherwise `Cache.take_counts` reports the hits for each secret.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any, TypeAlias
+
+from ..flow import Flow
+from ..model import Ref
+from ..model.operation import Operation, Verb
+from ..model.secret import is_protected
+from .cache import Cache
+from .stack import CallNext, OperationContext
+
+
+class CacheMiddleware:
+    """Keeps what is read, and clears the cache around every write.
+
+    Args:
+        cache: where the values are kept.
+    """
+
+    every_read = False
+    verbs = frozenset({Verb.GET, Verb.GET_MANY, *(verb for verb in Verb.ALL if verb.writes)})
+
+    def __init__(self, cache: Cache) -> None:
+        self._cache = cache
+
+    def close(self) -> None:
+        """Empty the cache."""
+        self._cache.close()
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        if context.cached:
+            return call_next()
+        return (
+            self._write_and_clear(call_next)
+            if operation.verb.writes
+            else self._read_and_cache(operation, context, call_next)
+        )
+
+    def _write_and_clear(self, call_next: CallNext) -> Flow[Any]:
+        self._cache.clear()
+        try:
+            return (yield from call_next())
+        finally:
+            self._cache.clear()  # whatever came of it
+
+    def _read_and_cache(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        store = yield from context.choose()
+        snapshot = yield from self._cache.take_snapshot(store, context.terms)
+        found = yield from call_next()
+        service = operation.service
+        if found is not None and service is not None:
+            several = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
+            for name, value in several.items():
+                if not is_protected(value):  # the shortcut would return its stored form
+                    self._cache.put(Ref(service, name), value, snapshot)
+        return found
+
+
+WrapCachedValue: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
+"""Returns the facade's result for a value at hand: called with the service, the names and the value, or the values."""
+
+
+def make_cached_get(
+    slow: Callable[..., Any], cache: Cache, bound: str | None, missing: object, wrap: WrapCachedValue | None
+) -> Callable[..., Any]:
+    """Wrap ``get`` with a cache lookup.
+
+    Args:
+        slow: the verb itself.
+        bound: the facade's own service.
+        missing: stands for an argument that was not given.
+        wrap: ``None`` if the facade returns the value as it is, which is the fastest.
+    """
+    look = cache.lookup
+
+    @wraps(slow)
+    def get(service: Any = missing, name: Any = missing) -> Any:
+        try:
+            value = look((service, name) if name is not missing else (bound, service))
+        except TypeError:  # a mapping of options is not a key
+            value = None
+        return slow(service, name) if value is None else value
+
+    if wrap is None:
+        return get
+
+    @wraps(slow)
+    def get_and_give(service: Any = missing, name: Any = missing) -> Any:
+        key = (service, name) if name is not missing else (bound, service)
+        try:
+            value = look(key)
+        except TypeError:
+            value = None
+        return slow(service, name) if value is None else wrap(str(key[0]), (key[1],), value)
+
+    return get_and_give
+
+
+def make_cached_get_many(
+    slow: Callable[..., Any], cache: Cache, bound: str | None, wrap: WrapCachedValue | None
+) -> Callable[..., Any]:
+    """Wrap ``get_many`` with a cache lookup that must find all names. See `make_cached_get`."""
+    look_all = cache.lookup_all
+
+    @wraps(slow)
+    def get_many(service: Any = None, names: Any = None) -> Any:
+        if names and isinstance(names, (list, tuple)):
+            owner = bound if service is None else service
+            try:
+                found = look_all(owner, names)
+            except TypeError:  # what is not a key is not a name either, and `slow` raises that
+                found = None
+            if found is not None:
+                return found if wrap is None else wrap(str(owner), tuple(names), found)
+        return slow(service, names)
+
+    return get_many

@@ -1,0 +1,100 @@
+"""Previous versions and expiry dates for stores that support neither.
+
+`HistoryMiddleware` wraps a keyring in a `store.HistoryStore`, which adds both. They are kept in an
+`archive.HistoryArchive`, a record vault next to the main vault (docs/adr/0022-history.md). Nothing else is imported,
+and no file is opened, unless an operation needs the history.
+"""
+
+from __future__ import annotations
+
+import os
+from functools import partial
+from time import time
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import UnavailableError
+from ...flow import Flow
+from ...model.home import records_home
+from ...model.operation import Operation, Verb
+from ...stores.provider import is_native
+from ...stores.store import Store
+from ..stack import CallNext, OperationContext
+
+if TYPE_CHECKING:
+    from .store import HistoryStore
+
+RECORD_KIND: Final = "history"
+BACKDATED: Final = "backdated"  # an empty file: see `has_backdated`
+
+_ALWAYS: Final = frozenset(
+    {Verb.SET, Verb.SET_MANY, Verb.DELETE, Verb.DELETE_MANY, Verb.VERSIONS, Verb.GET_VERSION, Verb.RESTORE}
+)
+_READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
+
+
+class HistoryMiddleware:
+    """The middleware that adds previous versions and expiry dates to a keyring.
+
+    Args:
+        keeping: whether to save values that are replaced.
+    """
+
+    verbs = _ALWAYS | _READING | {Verb.LIST}
+    every_read = False
+
+    def __init__(self, keeping: bool) -> None:
+        self.keeping = keeping
+        self._archived: dict[Store, HistoryStore] = {}
+        self._dates: dict[str, str] = {}
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        if not context.cached:
+            context.view = partial(self._view, operation.verb)
+        return call_next()
+
+    def close(self) -> None:
+        """Close what was opened; the next operation opens it again."""
+        while self._archived:
+            self._archived.popitem()[1].close()
+
+    def _view(self, verb: Verb, store: Store) -> Store:
+        """The store, or the store with its history if that matters to ``verb``."""
+        if not hasattr(store, "versions") and is_native(store.name) and self._needs_history(verb, store.name):
+            return self._wrap_store(store)
+        return store
+
+    def _needs_history(self, verb: Verb, store: str) -> bool:
+        """For a list, whether any entry has a date in the archive; for a read, whether an expiry date has passed."""
+        if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(dates_file(store))):
+            return True
+        first = read_earliest_expiry(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
+        return first is not None and (verb not in _READING or first <= time())
+
+    def _wrap_store(self, store: Store) -> HistoryStore:
+        archived = self._archived.get(store)
+        if archived is None:
+            from .store import HistoryStore
+
+            archived = self._archived.setdefault(store, HistoryStore(store, keeping=self.keeping))
+        return archived
+
+
+def dates_file(store: str) -> str:
+    """The empty file whose time is the first expiry date of a store's entries; an empty text without a home."""
+    try:
+        return f"{records_home(RECORD_KIND, store)}{os.sep}dates"
+    except UnavailableError:
+        return ""
+
+
+def has_backdated(file: str) -> bool:
+    """Whether the archive with this `dates_file` has the original date of any restored value.  Opens nothing."""
+    return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED}")
+
+
+def read_earliest_expiry(path: str) -> float | None:
+    """The first expiry date, in seconds since 1970; ``None`` if there is none.  Takes 2 µs, and opens nothing."""
+    try:
+        return os.stat(path).st_mtime
+    except OSError:
+        return None

@@ -1,0 +1,273 @@
+"""Previous versions and expiry dates of one store's secrets, in a vault whose key is in that store."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from ...errors import CorruptError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.named_tuple import NamedTuple
+from ...model.ref import HISTORY
+from ...model.stored_format import StoredFormat
+from ...records.vaults import RecordVault
+from ...stores.store import VERSIONS_KEPT
+from ...stores.vault.entries import VaultEntries, from_microseconds
+from ...stores.vault.translate import FAILURES
+from ...system.files.private import create_private, discard
+from . import BACKDATED
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ...model.info import Version
+    from ...stores.abilities import Former, Formers
+    from ...stores.store import Store, Terms
+
+T = TypeVar("T")
+
+FORMAT: Final = StoredFormat("previous versions and expiry dates", 1)  # of how the entries of the vault are used
+FORMAT_REF: Final = Ref(HISTORY, "format")  # no expiry date has such a name: see `_encode_ref`
+
+DATES: Final = "dates"  # see `history.dates_file`
+_WRITTEN: Final = "written/"  # before the `_encode_ref` of an entry: the record of its `Backdate`
+_MAX_TIMESTAMP: Final = float(2**32)  # seconds since 1970: not every file system knows later times
+
+
+class VersionHistory(NamedTuple):
+    """The former values of one entry.
+
+    Attributes:
+        versions: its former values, the oldest first.
+        latest: the last of them; ``None`` if there is none.
+        replaced: when that one was replaced.
+    """
+
+    versions: Sequence[Version]
+    latest: Secret | None
+    replaced: datetime | None
+
+
+class ExpiryRecord(NamedTuple):
+    """An expiry date and when it was set. It applies only to the value that the secret had at that time."""
+
+    expires: datetime
+    since: datetime
+
+
+class Backdate(NamedTuple):
+    """When a restored value was first written, and when it was restored: a later change of the entry outdates this."""
+
+    written: datetime
+    since: datetime
+
+
+class HistoryArchive:
+    """The former values of one store's entries, and the expiry dates of the present ones.
+
+    Every method that writes is one change: a crash leaves all of it or nothing.
+
+    Args:
+        directory: where the vault is.
+        store: keeps the vault's key, so that only users who can read an entry there can read its former values.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(self, directory: str, store: Store) -> None:
+        self.directory = directory
+        self._vault = RecordVault(directory, store, "previous versions", "they are lost")
+
+    def read_history(self, ref: Ref, terms: Terms) -> Flow[VersionHistory]:
+        """The former values of an entry."""
+        from ...model import Version
+
+        def look(entries: VaultEntries) -> VersionHistory:
+            versions = [
+                Version(number, written if written and written.timestamp() else None, False)
+                for number, written, _ in entries.versions(ref)
+            ]
+            replaced = entries.modified(ref)
+            return VersionHistory(versions, entries.get(ref), from_microseconds(replaced) if replaced else None)
+
+        return self._read(look, terms, VersionHistory((), None, None))
+
+    def get(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
+        """A former value."""
+        return self._read(lambda entries: entries.get_version(ref, number), terms, None)
+
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
+        """All former values of these entries."""
+        return self._read(lambda entries: entries.former(service, names, latest=True), terms, [])
+
+    def keep(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+        """Keep values that are about to be replaced."""
+
+        def add(entries: VaultEntries) -> None:
+            for name, value in values.items():
+                ref = Ref(service, name)
+                if not _is_latest(entries, ref, value):
+                    entries.set(ref, value, None, written=_find_write_time(entries, ref), kept=VERSIONS_KEPT - 1)
+
+        return self._write(add, terms)
+
+    def inherit(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
+        """Keep former values of another entry, whose value this one has now."""
+        return self._write(lambda entries: _add(entries, ref, former), terms)
+
+    def arrange(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
+        """Keep exactly these former values of an entry, the oldest first."""
+
+        def arrange(entries: VaultEntries) -> None:
+            entries.delete(ref)
+            _add(entries, ref, former)
+
+        return self._write(arrange, terms)
+
+    def read_expiries(self, terms: Terms) -> Flow[dict[Ref, ExpiryRecord]]:
+        """The expiry dates that are known."""
+
+        def look(entries: VaultEntries) -> dict[Ref, ExpiryRecord]:
+            return {
+                _decode_ref(info.name): ExpiryRecord(info.expires, info.modified)
+                for info in entries.list(HISTORY)
+                if info.expires is not None and info.modified is not None
+            }
+
+        return self._read(look, terms, {})
+
+    def set_expiry(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+        """Give these entries an expiry date, or take it from them."""
+
+        def write(entries: VaultEntries) -> None:
+            for name in names:
+                ref = Ref(HISTORY, _encode_ref(service, name))
+                if expires is None:
+                    entries.delete(ref)
+                else:
+                    entries.set(ref, Secret("-"), expires, kept=1)
+            self._publish_earliest_expiry(entries)
+
+        return self._write(write, terms)
+
+    def read_backdates(self, terms: Terms) -> Flow[dict[Ref, Backdate]]:
+        """The original dates of restored values."""
+
+        def look(entries: VaultEntries) -> dict[Ref, Backdate]:
+            since = {info.name: info.modified for info in entries.list(HISTORY) if info.name.startswith(_WRITTEN)}
+            return {
+                _decode_ref(name.removeprefix(_WRITTEN)): Backdate(datetime.fromisoformat(value.reveal()), restored)
+                for name, value in entries.get_many(HISTORY, list(since)).items()
+                if (restored := since[name]) is not None
+            }
+
+        return self._read(look, terms, {})
+
+    def backdate(self, service: str, names: Sequence[str], written: datetime | None, terms: Terms) -> Flow[None]:
+        """Record when the present values of these entries were first written; ``None``: when the store says."""
+
+        def write(entries: VaultEntries) -> None:
+            for name in names:
+                ref = Ref(HISTORY, _WRITTEN + _encode_ref(service, name))
+                if written is None:
+                    entries.delete(ref)
+                else:
+                    entries.set(ref, Secret(written.isoformat()), None, kept=1)
+            if written is not None:
+                with suppress(FileExistsError):
+                    create_private(f"{self.directory}{os.sep}{BACKDATED}", b"", FAILURES)
+
+        return self._write(write, terms)
+
+    def forget(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
+        """Remove the former values and the expiry dates of these entries."""
+
+        def remove(entries: VaultEntries) -> None:
+            for name in names:
+                entries.delete(Ref(service, name))
+                entries.delete(Ref(HISTORY, _encode_ref(service, name)))
+                entries.delete(Ref(HISTORY, _WRITTEN + _encode_ref(service, name)))
+            self._publish_earliest_expiry(entries)
+
+        return self._write(remove, terms)
+
+    def close(self) -> None:
+        """Close the vault; it opens again when it is next used."""
+        self._vault.close()
+
+    def _read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
+        def read(entries: VaultEntries) -> T:
+            _check_format(entries)
+            return action(entries)
+
+        return self._vault.read(read, terms, absent)
+
+    def _write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
+        def write(entries: VaultEntries) -> None:
+            if not _check_format(entries):
+                entries.set(FORMAT_REF, Secret(str(FORMAT.number)), None, kept=1)
+            action(entries)
+
+        return self._vault.write(write, terms)
+
+    def _publish_earliest_expiry(self, entries: VaultEntries) -> None:
+        """Show the first expiry date as the time of a file, so that a read knows without opening this."""
+        dates = [info.expires.timestamp() for info in entries.list(HISTORY) if info.expires is not None]
+        path = f"{self.directory}{os.sep}{DATES}"
+        if dates:
+            first = max(0.0, min(*dates, _MAX_TIMESTAMP))
+            with suppress(FileExistsError):
+                create_private(path, b"", FAILURES)
+            os.utime(path, (first, first))
+        else:
+            discard(path)
+
+
+def _add(entries: VaultEntries, ref: Ref, former: Sequence[Former]) -> None:
+    for value, written in former:
+        date = int(written.timestamp() * 1_000_000) if written else 0
+        entries.set(ref, value, None, written=date, kept=VERSIONS_KEPT - 1)
+
+
+def _find_write_time(entries: VaultEntries, ref: Ref) -> int:
+    """When an entry's present value was written, in microseconds: by its backup, or when the one before it went."""
+    restored = entries.get(Ref(HISTORY, _WRITTEN + _encode_ref(*ref)))
+    if restored is None:
+        return entries.modified(ref)
+    return int(datetime.fromisoformat(restored.reveal()).timestamp() * 1_000_000)
+
+
+def _check_format(entries: VaultEntries) -> bool:
+    """Refuse the archive of a later version; returns whether there is a number."""
+    number = entries.get(FORMAT_REF)
+    FORMAT.check_version_record(number)
+    return number is not None
+
+
+def _encode_ref(service: str, name: str) -> str:
+    """An entry as one name."""
+    return f"{len(service)}:{service}{name}"
+
+
+def _decode_ref(key: str) -> Ref:
+    """The entry of `_encode_ref`."""
+    length, _, both = key.partition(":")
+    return Ref(both[: int(length)], both[int(length) :])
+
+
+def _is_latest(entries: VaultEntries, ref: Ref, value: Secret) -> bool:
+    """Whether a value is there already: a program was killed after it had kept it, and before it replaced it."""
+    try:
+        latest = entries.get(ref)
+    except CorruptError:
+        return False
+    if latest is None:
+        return False
+    try:
+        return latest == value
+    finally:
+        latest.wipe()

@@ -1,0 +1,96 @@
+"""`compare`: the differences between two values, as fingerprints of the whole, or of each part of JSON and of URLs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
+
+from ...model import Secret
+
+if TYPE_CHECKING:
+    from ...records.fingerprints import Fingerprints
+
+WHOLE: Final = "value"  # the name of the only part of a value that has no parts
+
+_URL_PARTS: Final = ("scheme", "username", "password", "hostname", "port", "path", "query", "fragment")
+
+
+class ValuePart(NamedTuple):
+    """A part that one of the values has, or both.
+
+    Attributes:
+        name: a JSON pointer (RFC 6901), or what a URL's part is called.
+        one, other: its fingerprint in each value; ``None`` if it is not there.
+    """
+
+    name: str
+    one: str | None
+    other: str | None
+
+    @property
+    def outcome(self) -> Literal["same", "changed", "added", "removed"]:
+        """The change from the one value to the other."""
+        if self.one == self.other:
+            return "same"
+        if self.one is None:
+            return "added"
+        return "removed" if self.other is None else "changed"
+
+
+def compare(one: Secret, other: Secret, prints: Fingerprints) -> list[ValuePart]:
+    """The parts of two values, which are wiped; the whole, too, if they differ in nothing that is a part.
+
+    .. versionadded:: 1.4
+    """
+    with one.lease() as first, other.lease() as second:
+        for parts_of in (_split_json, _split_url):
+            left, right = parts_of(bytes(first)), parts_of(bytes(second))
+            if left and right:
+                break
+        else:
+            left, right = {WHOLE: bytes(first)}, {WHOLE: bytes(second)}
+        if left == right and first != second:  # a line break at the end, or another layout
+            left, right = {WHOLE: bytes(first), **left}, {WHOLE: bytes(second), **right}
+
+    def fingerprint(parts: Mapping[str, bytes], name: str) -> str | None:
+        return prints.of("value", parts[name]) if name in parts else None
+
+    return [
+        ValuePart(name, fingerprint(left, name), fingerprint(right, name)) for name in dict.fromkeys([*left, *right])
+    ]
+
+
+def _split_json(value: bytes) -> dict[str, bytes]:
+    """Each text, number or other leaf of a JSON document, by its pointer; nothing unless it is an object or array."""
+    import json
+
+    try:
+        document: Any = json.loads(value, parse_int=str, parse_float=str)
+    except (ValueError, RecursionError):
+        return {}
+    found: dict[str, bytes] = {}
+    left = [("", document)] if isinstance(document, (dict, list)) else []
+    while left:
+        pointer, part = left.pop()
+        if part and isinstance(part, (dict, list)):
+            members = part.items() if isinstance(part, dict) else enumerate(part)
+            steps = [(str(key).replace("~", "~0").replace("/", "~1"), member) for key, member in members]
+            left += [(f"{pointer}/{step}", member) for step, member in reversed(steps)]
+        else:
+            text = part if isinstance(part, str) else json.dumps(part)
+            found[pointer or "/"] = text.encode("utf-8", "surrogatepass")
+    return found
+
+
+def _split_url(value: bytes) -> dict[str, bytes]:
+    """The parts of a URL with a host; nothing if it is none."""
+    from urllib.parse import urlsplit
+
+    try:
+        url = urlsplit(value.decode())
+        parts = {name: getattr(url, name) for name in _URL_PARTS}
+    except ValueError:
+        return {}
+    if not (url.scheme and url.hostname):
+        return {}
+    return {name: str(part).encode() for name, part in parts.items() if part not in (None, "")}

@@ -1,0 +1,154 @@
+"""Cache the values of remote stores, and serve them while the server is unreachable.
+
+The cache is only used when the server does not respond. If the server reports that a secret is gone, or that the user
+may no longer read it or log in, the cached value is removed. Commands that write never get cached values, so nothing
+that they write is derived from one.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from ...errors import (
+    AccessDeniedError,
+    AuthenticationError,
+    DeadlineError,
+    OfflineWarning,
+    PlatformError,
+    StoreError,
+    UnavailableError,
+    understood,
+    warn,
+)
+from ...flow import Deadline, Flow
+from ...model.operation import Operation, Verb
+from ...model.ref import is_reserved
+from ..stack import CallNext, OperationContext
+
+if TYPE_CHECKING:
+    from ...stores.store import Store, Terms
+    from .copies import CachedValues, OfflineCache
+
+T = TypeVar("T")
+
+_READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
+
+
+class OfflineMiddleware:
+    """The middleware that fills the offline cache and falls back to it.
+
+    Args:
+        seconds: how long a value may be used after it was read from the server.
+        serves: whether to fill and use the cache. If false, secrets that are written are only removed from it.
+
+    .. versionadded:: 1.4
+    """
+
+    verbs = _READING | frozenset(verb for verb in Verb.ALL if verb.writes)
+    every_read = False
+
+    def __init__(self, seconds: float, *, serves: bool = True) -> None:
+        self.seconds = seconds
+        self._serves = serves
+        self._copies: dict[tuple[str, str], OfflineCache] = {}
+
+    def close(self) -> None:
+        """Close the copies; the next operation opens them again."""
+        while self._copies:
+            self._copies.popitem()[1].close()
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        service, caller = operation.service, operation.caller
+        if context.cached or caller.internal or caller.rehearsing or service is None or is_reserved(service):
+            return call_next()
+        return self._call_with_fallback(operation, service, context, call_next)
+
+    def copy(self, store: Store, terms: Terms) -> OfflineCache | None:
+        """The copy of a store's values; ``None`` if the store is on this machine, or has no known address."""
+        where = store.where() if hasattr(store, "where") else None
+        if where is None:
+            return None
+        found = self._copies.get((store.name, where))
+        if found is None:
+            from .copies import OfflineCache
+
+            found = self._copies.setdefault((store.name, where), OfflineCache(store.name, where, terms))
+        return found
+
+    def _call_with_fallback(
+        self, operation: Operation, service: str, context: OperationContext, call_next: CallNext
+    ) -> Flow[Any]:
+        copy = self.copy((yield from context.choose()), context.terms)
+        if copy is None:
+            return (yield from call_next())
+        terms, reads = context.terms, operation.verb in _READING
+        if reads and self._serves and (left := terms.deadline.remaining()) is not None:
+            context.terms = terms._replace(deadline=Deadline(left / 2))  # the copy needs some time too
+        try:
+            found = yield from call_next()
+        except StoreError as error:
+            if reads and self._serves and _is_unreachable(error):
+                cached = yield from self._try_cache(
+                    context, copy.read_fresh(service, operation.names, self.seconds, terms)
+                )
+                if cached is not None:
+                    return _serve_cached(operation, context, cached, error)
+            elif isinstance(error, AccessDeniedError) and error.native is not None:
+                yield from self._try_cache(context, copy.forget(service, operation.names, terms))
+            elif _is_access_revoked(error):
+                yield from self._try_cache(context, copy.forget(None, (), terms))
+            raise
+        finally:
+            context.terms = terms
+        if not reads:
+            yield from self._try_cache(context, copy.forget(service, operation.names, terms))
+        elif self._serves:
+            yield from self._try_cache(
+                context, copy.save(service, operation.names, _as_partial_values(operation, found), terms)
+            )
+        return found
+
+    def _try_cache(self, context: OperationContext, flow: Flow[T]) -> Flow[T | None]:
+        """Do something with a copy; its failure does not fail the operation on the server."""
+        try:
+            return (yield from flow)
+        except (StoreError, ImportError, OSError) as error:
+            text = f"cannot use the offline cache of the {context.store} store: {understood(error)}"
+            warn(text, OfflineWarning)
+            return None
+
+
+def _is_unreachable(error: StoreError) -> bool:
+    """Whether the server has not answered: then the error has no code of the server's own (``native``).
+
+    A `PlatformError` is about what answers in its place, such as a hotel's network that wants a login first.
+    """
+    if isinstance(error, UnavailableError):
+        return not error.absent and error.native is None
+    return isinstance(error, DeadlineError) or (isinstance(error, PlatformError) and error.native is None)
+
+
+def _is_access_revoked(error: StoreError) -> bool:
+    """Whether the server has rejected the login, or says that it has no such vault, project or mount for this user."""
+    if isinstance(error, UnavailableError):
+        return error.absent and error.native not in (None, "NotJson")  # a page that is not JSON comes from a proxy
+    return isinstance(error, AuthenticationError) and error.native is not None
+
+
+def _as_partial_values(operation: Operation, found: Any) -> Any:
+    from ...model.partial_values import PartialValues
+
+    if operation.verb is Verb.GET_MANY:
+        return found
+    return PartialValues({} if found is None else {operation.names[0]: found})
+
+
+def _serve_cached(operation: Operation, context: OperationContext, cached: CachedValues, error: StoreError) -> Any:
+    from datetime import UTC, datetime
+
+    context.cached = True
+    what = "/".join(filter(None, (operation.service, operation.name)))
+    when = f"{datetime.fromtimestamp(cached.since, UTC):%Y-%m-%d %H:%M} UTC"
+    reason = f"cannot reach the {context.store} store ({error.message})"
+    warn(f"{reason}; using the value of {what} cached on {when}", OfflineWarning)
+    return cached.values if operation.verb is Verb.GET_MANY else cached.values.get(operation.names[0])

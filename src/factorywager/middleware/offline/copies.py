@@ -1,0 +1,131 @@
+"""`OfflineCache`: an encrypted local copy of a remote store's values."""
+
+from __future__ import annotations
+
+import hashlib
+import time
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.home import records_home
+from ...model.named_tuple import NamedTuple
+from ...model.partial_values import PartialValues
+from ...model.ref import OFFLINE
+from ...records.vaults import KeyStore, RecordVault
+from ...stores.registry import open_user_store
+
+if TYPE_CHECKING:
+    from ...stores.store import Terms
+    from ...stores.vault.entries import VaultEntries
+
+RECORD_KIND: Final = "offline"
+
+_ABSENT: Final = b""  # no entry has an empty value
+
+
+class CachedValues(NamedTuple):
+    """Values from a server.
+
+    Attributes:
+        values: of the entries that there were.
+        since: when the first of them was read, in seconds since 1970.
+    """
+
+    values: PartialValues[Secret]
+    since: float
+
+
+class OfflineCache:
+    """The cached values of one server, in a record vault.
+
+    Args:
+        store: the store's name.
+        where: the server's address, from the store's ``where()``.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(self, store: str, where: str, terms: Terms) -> None:
+        from ...operations import Operations
+
+        place = hashlib.sha256(where.encode()).hexdigest()[:16]
+        self.directory = records_home(RECORD_KIND, f"{store}-{place}")
+        self._own = Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
+        self._vault = RecordVault(
+            self.directory, KeyStore(self._own), "the offline cache", "values are fetched from the server again"
+        )
+
+    def close(self) -> None:
+        """Close the copy, and the store that keeps its key."""
+        self._vault.close()
+        self._own.close()
+
+    def save(self, service: str, names: Sequence[str], found: PartialValues[Secret], terms: Terms) -> Flow[None]:
+        """Keep values that were just read.
+
+        Args:
+            names: the entries that were asked for; none for the whole service.
+            found: those that there are.
+        """
+
+        def write(entries: VaultEntries) -> None:
+            if not names:
+                _drop(entries, service, ())
+                entries.set(Ref(OFFLINE, service), Secret("-"), None, kept=1)
+            for name in names or found:
+                if name in found.unreadable:
+                    _drop(entries, service, [name])
+                else:
+                    entries.set(Ref(service, name), found[name] if name in found else Secret(_ABSENT), None, kept=1)
+
+        return self._vault.write(write, terms)
+
+    def read_fresh(self, service: str, names: Sequence[str], seconds: float, terms: Terms) -> Flow[CachedValues | None]:
+        """The copies of these entries, or of the whole service; ``None`` unless all are younger than ``seconds``."""
+
+        def read(entries: VaultEntries) -> CachedValues | None:
+            refs = [Ref(service, name) for name in names]
+            asked = refs or [Ref(OFFLINE, service)]
+            since = min(entries.modified(ref) / 1e6 for ref in asked)
+            if not 0 <= _now() - since < seconds:
+                return None
+            values = entries.get_many(service, names or None)
+            return CachedValues(
+                PartialValues({name: value for name, value in values.items() if not value.empty}), since
+            )
+
+        return self._vault.read(read, terms, None)
+
+    def forget(self, service: str | None, names: Sequence[str], terms: Terms, *, renewing: bool = False) -> Flow[None]:
+        """Remove the copies of these entries, of a whole service, or all of them.
+
+        Args:
+            renewing: whether the rest gets a new key, so that older copies of the file cannot be opened.
+        """
+        if (yield from self._vault.read(lambda entries: entries.count(), terms, 0)):
+            yield from self._vault.write(lambda entries: _drop(entries, service, names), terms)
+            if renewing:
+                yield from self._vault.rekey(terms)
+
+    def read_stats(self, terms: Terms) -> Flow[tuple[int, float]]:
+        """The number of entries, and the time when the last one was written."""
+
+        def look(entries: VaultEntries) -> tuple[int, float]:
+            dates = [info.modified.timestamp() for info in entries.list(None) if info.modified is not None]
+            return len(dates), max(dates, default=0.0)
+
+        return self._vault.read(look, terms, (0, 0.0))
+
+
+def _drop(entries: VaultEntries, service: str | None, names: Sequence[str]) -> None:
+    for info in entries.list(service):
+        if not names or info.name in names:
+            entries.delete(Ref(info.service, info.name))
+    if service is not None:
+        entries.delete(Ref(OFFLINE, service))
+
+
+def _now() -> float:
+    return time.time()

@@ -1,0 +1,139 @@
+"""Encrypt and decrypt protected values for the middleware, which imports this module on first use."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ...errors import (
+    CorruptError,
+    FactoryWagerError,
+    InteractionNotAllowedError,
+    LockedError,
+    StoreError,
+    UnavailableError,
+)
+from ...flow import Deadline, Flow, Work
+from ...flow.request import pause_deadlines
+from ...model import Ref, Secret
+from ...model.secret import is_protected
+from .envelope import Envelope, encrypt_value
+from .keys import KeyRecord, read_records
+
+if TYPE_CHECKING:
+    from ...formats.age.keys import PrivateKey
+    from ...model.partial_values import PartialValues
+    from ...stores.store import Store, Terms
+    from ..stack import Unlocker
+
+
+def encrypt_values(
+    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], present: Mapping[str, Secret]
+) -> Flow[dict[str, Secret]]:
+    """Return the stored forms of values.
+
+    Args:
+        present: the stored forms that they replace. An entry keeps its key, so that its passphrase stays the same.
+    """
+    records = yield from read_records(store, terms)
+    encrypted = {}
+    for name, value in values.items():
+        key_id = None
+        if name in present:
+            with suppress(CorruptError):  # a damaged value can be replaced
+                key_id = Envelope.parse(present[name]).key_id
+        encrypted[name] = encrypt_value(records.find(key_id).public, Ref(service, name), value)
+    return encrypted
+
+
+def decrypt_value(
+    unlocker: Unlocker, store: Store, terms: Terms, ref: Ref, stored: Secret, others: Sequence[Ref] = ()
+) -> Flow[Secret]:
+    """Return the value of a stored form.
+
+    Args:
+        others: more entries to name if there is a prompt.
+    """
+    try:
+        envelope = Envelope.parse(stored)
+        key = unlocker.keys.get(envelope.key_id)
+        if key is None:
+            key = yield from _unlock_key(unlocker, store, terms, envelope.key_id, [ref, *others])
+        value = envelope.decrypt(key, ref)
+    except StoreError as error:
+        error.store, error.service, error.name = store.name, *ref
+        raise
+    value.expires = stored.expires
+    return value
+
+
+def decrypt_several(
+    unlocker: Unlocker, store: Store, terms: Terms, service: str, found: PartialValues[Secret], names: Sequence[str]
+) -> Flow[None]:
+    """Replace the stored forms of ``names`` with their values, or move them to ``unreadable``."""
+    stored = {name: found.pop(name) for name in names}
+    refs = [Ref(service, name) for name in names]
+    try:
+        for ref in refs:
+            try:
+                found[ref.name] = yield from decrypt_value(unlocker, store, terms, ref, stored[ref.name], refs)
+            except (LockedError, CorruptError, UnavailableError) as error:
+                found.unreadable[ref.name] = error
+    except BaseException:
+        for value in found.values():
+            value.wipe()
+        raise
+
+
+def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, refs: Sequence[Ref]) -> Flow[PrivateKey]:
+    if unlocker.ask is None:
+        raise _make_locked_error("run `fw get` or `fw run` in a terminal to unlock it")
+    if unlocker.may_retry:
+        unlocker.failure = None
+    if unlocker.failure is None:
+        record = (yield from read_records(store, terms)).find(key_id)
+        named = yield from _add_announced(unlocker, store, terms, refs)
+        with pause_deadlines():
+            yield Work(partial(_ask_once, unlocker, record, named), Deadline(None))
+    if key_id in unlocker.keys:
+        return unlocker.keys[key_id]
+    failure = unlocker.failure
+    if failure is None or isinstance(failure, InteractionNotAllowedError):
+        raise _make_locked_error((failure and failure.hint) or "run the command in a terminal to unlock it")
+    raise failure
+
+
+def _ask_once(unlocker: Unlocker, record: KeyRecord, refs: Sequence[Ref]) -> None:
+    """Prompt, unless another thread or task has done so meanwhile."""
+    with unlocker.asking:
+        if unlocker.ask is not None and unlocker.failure is None and record.key_id not in unlocker.keys:
+            try:
+                unlocker.keys |= record.list_keys(unlocker.ask(record, refs))
+            except FactoryWagerError as error:
+                error.is_protected = True
+                unlocker.failure = error
+
+
+def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[list[Ref]]:
+    """Return ``refs`` and the protected entries that the command has announced."""
+    named = dict.fromkeys(refs)
+    announced = [*unlocker.announced]
+    for find in unlocker.finders:
+        with suppress(FactoryWagerError, OSError):  # reported when the command gets there
+            announced += find()
+    for ref in dict.fromkeys(announced):
+        with suppress(StoreError):  # reported when the command reads it
+            value = None if ref in named else (yield from store.get(ref, terms))
+            if value is not None:
+                if is_protected(value):
+                    named[ref] = None
+                value.wipe()
+    return list(named)
+
+
+def _make_locked_error(hint: str) -> LockedError:
+    error = LockedError("this secret is protected", hint=hint)
+    error.is_protected = True
+    return error

@@ -1,0 +1,351 @@
+"""The middleware stack that every operation passes through on its way to a store and back.
+
+A middleware is a flow that wraps the next one. Before it calls ``call_next`` it can reject the operation by raising, or
+yield requests, for example to log what is about to happen. Afterwards it sees the result or the error. ``operations/``
+builds the stack in this order::
+
+    ObserverMiddleware          reports what the caller gets; changes nothing
+    AuditMiddleware             records the operation, if there is an audit log
+    Operations(links=…)         custom middleware, each wrapped in GuardedMiddleware
+    ReservedServiceMiddleware   rejects writes to FactoryWager's own services
+    ProtectionMiddleware        decrypts protected values, or raises LockedError
+    CacheMiddleware             caches what is read
+    OfflineMiddleware           saves values of remote stores for when they are unreachable
+    HistoryMiddleware           adds versions and expiry dates to stores that have none
+    the store
+
+An operation skips the middleware that does not handle its verb, so unused middleware costs nothing.
+"""
+
+from __future__ import annotations
+
+import warnings
+from _thread import allocate_lock
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
+
+from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn
+from ..flow import Deadline, Flow
+from ..model.operation import Operation, Verb
+from ..model.ref import Ref, is_reserved
+from ..model.secret import Secret, find_protected, is_protected
+from ..stores.choice import StoreChoice
+from ..stores.store import Store, Terms
+
+if TYPE_CHECKING:
+    from ..formats.age.keys import PrivateKey
+    from .protection.keys import KeyRecord
+
+T = TypeVar("T")
+
+CallNext: TypeAlias = Callable[[], Flow[Any]]
+"""Makes the flow of the rest of the chain; to be called once."""
+
+StoreAction: TypeAlias = Callable[..., Flow[T]]
+"""The action on the store at the end of the chain: called with the store, the terms and the verb's own arguments."""
+
+
+class Unlocker:
+    """Unlocks protected values for one command, and keeps their keys until it ends.
+
+    Attributes:
+        ask: prompts for a key, naming these entries; ``None`` if nobody may be asked.
+        announced: the entries that the command will read. The prompt names those that are protected.
+        finders: functions that return more of them; see `announce`.
+        keys: the unlocked keys, by ID.
+        failure: why the prompt failed; there is no second one.
+        may_retry: whether a later read may prompt again after all, as in the library.
+    """
+
+    may_retry = False
+
+    def __init__(self, ask: Callable[[KeyRecord, Sequence[Ref]], PrivateKey] | None = None) -> None:
+        self.ask = ask
+        self.announced: list[Ref] = []
+        self.keys: dict[str, PrivateKey] = {}
+        self.failure: FactoryWagerError | None = None
+        self.asking = allocate_lock()
+        self.finders: list[Callable[[], Iterable[Ref]]] = []
+
+    def announce(self, find: Callable[[], Iterable[Ref]]) -> None:
+        """Announce more entries. ``find`` is called only if there is a prompt."""
+        if self.ask is not None and not self.keys and not self.may_retry:
+            self.finders.append(find)
+
+
+class OperationContext:
+    """The state that all middleware shares during one operation.
+
+    Attributes:
+        choice: of the store that serves.
+        terms: the deadline, and whether prompts may be shown.
+        cached: whether the cache answers, so that the store is not asked.
+        for_text: whether the caller gets values as text, and an error for one that is none.
+        unlocker: decrypts protected values; ``None`` if the caller gets their stored form.
+        view: returns what the verb gets in place of the store; by default, the store.
+    """
+
+    __slots__ = ("cached", "choice", "for_text", "terms", "unlocker", "view")
+
+    def __init__(
+        self,
+        choice: StoreChoice,
+        timeout: float | None,
+        interactive: bool,
+        cached: bool,
+        for_text: bool,
+        unlocker: Unlocker | None,
+    ) -> None:
+        self.choice = choice
+        self.terms = Terms(Deadline(timeout), interactive)
+        self.cached = cached
+        self.for_text = for_text
+        self.unlocker = unlocker
+        self.view: Callable[[Store], Store] = _identity
+
+    @property
+    def store(self) -> str:
+        """The store's name; see `StoreChoice.find_name`."""
+        return self.choice.find_name(self.terms)
+
+    def choose(self) -> Flow[Store]:
+        """The store itself, chosen if need be."""
+        return self.choice.choose(self.terms)
+
+
+def _identity(store: Store) -> Store:
+    return store
+
+
+class Middleware(Protocol):
+    """A middleware: called with an operation, it returns a flow that wraps ``call_next()``.
+
+    It sees what the store returned, including values, and must not keep or change them.
+
+    Attributes:
+        verbs: the verbs that it handles; ``None`` for all.
+        every_read: whether cache hits must pass through it too. That slows them by a few microseconds, so prefer
+            `Cache.take_counts`.
+    """
+
+    @property
+    def verbs(self) -> frozenset[Verb] | None: ...
+
+    @property
+    def every_read(self) -> bool: ...
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]: ...
+
+
+class MiddlewareStack:
+    """An ordered list of middleware, outermost first."""
+
+    def __init__(self, links: Sequence[Middleware]) -> None:
+        self._links = links
+        self._by_verb: dict[Verb, tuple[Middleware, ...]] = {}
+        self.every_read = any(middleware.every_read for middleware in links)
+
+    def replacing(self, old: Middleware, new: Middleware) -> MiddlewareStack:
+        """Return a copy with one middleware replaced."""
+        return MiddlewareStack([new if middleware is old else middleware for middleware in self._links])
+
+    def close(self) -> None:
+        """Close what the middleware has opened. The next operation opens it again."""
+        for middleware in self._links:
+            if hasattr(middleware, "close"):
+                middleware.close()
+
+    def flow(
+        self, operation: Operation, context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]
+    ) -> Flow[T]:
+        """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
+        links = self._by_verb.get(operation.verb)
+        if links is None:
+            links = self._select_for_verb(operation.verb)
+        if not links:
+            return _call_store(context, act, args)
+        call_next: CallNext = partial(_call_store, context, act, args)
+        for middleware in links:
+            call_next = partial(middleware, operation, context, call_next)
+        return call_next()
+
+    def _select_for_verb(self, verb: Verb) -> tuple[Middleware, ...]:
+        """Select and cache the middleware that handles ``verb``, innermost first."""
+        links = tuple(
+            middleware for middleware in reversed(self._links) if middleware.verbs is None or verb in middleware.verbs
+        )
+        self._by_verb[verb] = links
+        return links
+
+
+def _call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+    """Call the store, at the end of the stack."""
+    store = context.choice.chosen
+    return (
+        _choose_and_call_store(context, act, args) if store is None else act(context.view(store), context.terms, *args)
+    )
+
+
+def _choose_and_call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+    store = yield from context.choose()
+    return (yield from act(context.view(store), context.terms, *args))
+
+
+class ReservedServiceMiddleware:
+    """Rejects writes to reserved services, and hides them when all services are listed.
+
+    A caller that is ``internal`` writes and sees them.  Reading one does not happen by accident, and is allowed.
+    """
+
+    verbs = frozenset({Verb.LIST, Verb.LIST_FOREIGN, *(verb for verb in Verb.ALL if verb.writes)})
+    every_read = False
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        verb, service, _, caller = operation
+        if caller.internal:
+            return call_next()
+        if service is None:
+            return call_next() if verb.writes else _hide_reserved(call_next)
+        if verb.writes and is_reserved(service):
+            raise ArgumentValueError(
+                "this service is reserved for FactoryWager's internal use",
+                hint="choose another service",
+                store=context.store,
+                service=service,
+            )
+        return call_next()
+
+
+def _hide_reserved(call_next: CallNext) -> Flow[Any]:
+    return [info for info in (yield from call_next()) if not is_reserved(info.service)]
+
+
+class ProtectionMiddleware:
+    """Decrypts protected values, or raises `LockedError`. The verbs that write encrypt: ``verbs/protecting.py``."""
+
+    verbs = frozenset({Verb.GET, Verb.GET_MANY, Verb.GET_OR_CREATE, Verb.GET_VERSION, Verb.GET_FOREIGN})
+    every_read = False
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        found = yield from call_next()
+        unlocker, service = context.unlocker, operation.service
+        if unlocker is None or service is None or context.cached:
+            return found
+        if isinstance(found, Secret):
+            if is_protected(found) and not is_reserved(service):
+                from .protection.encryption import decrypt_value
+
+                ref = Ref(service, operation.names[0])
+                return (yield from decrypt_value(unlocker, (yield from context.choose()), context.terms, ref, found))
+        elif hasattr(found, "unreadable") and (names := find_protected(found)) and not is_reserved(service):
+            from .protection.encryption import decrypt_several
+
+            yield from decrypt_several(unlocker, (yield from context.choose()), context.terms, service, found, names)
+        return found
+
+
+class ChangeLog:
+    """Records which entries were written or deleted, except this program's own.
+
+    Attributes:
+        entries: whether each was deleted last, by its store's name and itself.
+    """
+
+    _DELETIONS = frozenset({Verb.DELETE, Verb.DELETE_MANY})
+    verbs = _DELETIONS | {Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.RESTORE}
+    every_read = False
+
+    def __init__(self) -> None:
+        self.entries: dict[tuple[str, Ref], bool] = {}
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        result = yield from call_next()
+        verb, service, names, _ = operation
+        if service is not None and not is_reserved(service):
+            self.entries |= {(context.store, Ref(service, name)): verb in self._DELETIONS for name in names}
+        return result
+
+
+class NewProjects:
+    """Puts a project's first secret into the vault, if the user has moved the other projects there (`SplitKeyring`).
+
+    Args:
+        is_project: whether a service is a project's.
+    """
+
+    verbs = frozenset({Verb.SET, Verb.SET_MANY, Verb.GET_OR_CREATE})
+    every_read = False
+
+    def __init__(self, is_project: Callable[[str], bool]) -> None:
+        self._is_project = is_project
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        store, service = (yield from context.choose()), operation.service
+        if hasattr(store, "claim_service") and service is not None and not operation.caller.rehearsing:
+            yield from store.claim_service(service, self._is_project, context.terms)
+        return (yield from call_next())
+
+
+class GuardedMiddleware:
+    """Wraps custom middleware, so that it cannot change the outcome once the store has responded.
+
+    An exception before ``call_next`` rejects the operation. After that, an exception becomes a warning and the return
+    value is ignored; only cancellation and Ctrl-C propagate, because they come from the caller. Returning without
+    calling ``call_next`` is a bug in the middleware, and raises `RuntimeError`.
+    """
+
+    def __init__(self, middleware: Middleware) -> None:
+        self._link = middleware
+        self.verbs = middleware.verbs
+        self.every_read = middleware.every_read
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        outcome: list[Callable[[], Any]] = []
+
+        def call_and_capture() -> Flow[Any]:
+            try:
+                result = yield from call_next()
+            except BaseException as error:
+                outcome.append(partial(_raise, error))
+                raise
+            outcome.append(lambda: result)
+            return result
+
+        try:
+            yield from self._link(operation, context, call_and_capture)
+        except Exception as error:
+            if not outcome:
+                raise
+            if not _is_store_error(error, outcome[-1]):
+                warn_observer_failure(f"{_name(self._link)} failed after the {operation}", error)
+        if not outcome:
+            raise RuntimeError(f"{_name(self._link)} returned without forwarding the {operation}")
+        return outcome.pop()()
+
+
+def _raise(error: BaseException) -> Any:
+    raise error
+
+
+def _is_store_error(error: BaseException, outcome: Callable[[], Any]) -> bool:
+    """Whether ``error`` is the store's own error, which the middleware let through."""
+    return isinstance(outcome, partial) and outcome.args[0] is error
+
+
+def _name(middleware: object) -> str:
+    return getattr(middleware, "__qualname__", type(middleware).__qualname__)
+
+
+def warn_observer_failure(what: str, error: Exception) -> None:
+    """Warn of a failure that came after the store's answer.  Never raises, also where warnings are made errors.
+
+    The text of a foreign exception is left out: it could hold a value.
+    """
+    text = f"{what}: {error}" if isinstance(error, FactoryWagerError) else f"{what} ({type(error).__name__})"
+    warning = ObserverWarning(f"{text}; the operation's result is not affected")
+    warning.__cause__ = error
+    try:
+        warn(warning, ObserverWarning)
+    except ObserverWarning:
+        warnings.showwarning(warning, ObserverWarning, __file__, 0)

@@ -1,0 +1,178 @@
+"""`get_or_create`: create a value once, and give every caller the one that was stored.
+
+The threads and tasks of a process take a lock, so the second finds what the first has stored. Processes do not wait for
+each other's ``make``, which may run a program; they settle the race when they store. A store that implements `Creates`
+does that atomically. For other stores, one user's processes on one machine store under a file lock, so only separate
+machines can still overwrite each other's value.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from threading import get_ident
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, StorageFullError
+from ...flow import Deadline, Flow, Lock, Request, Work
+from ...flow.abandoned_calls import run_after_abandoned_calls
+from ...model import Ref, Secret
+from ...model.home import state_directory
+from ...stores.abilities import Creates
+from ...stores.store import PLAIN, Store, Terms, check_value
+
+if TYPE_CHECKING:
+    from ...system.files.lock import FileLock
+    from .. import BaseOperations
+
+_TRIES: Final = 5  # to create an entry that others delete in the same moment
+
+
+def get_or_create(
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
+) -> Flow[Secret]:
+    """
+    Args:
+        make: returns the value, or the request that does.
+    """
+    place = (store.name, ref)
+    while True:
+        found = yield from store.get(ref, terms)
+        if found is not None:
+            return found
+        turn = _creation_locks.setdefault(place, _CreationLock())
+        taken = yield _AcquireCreationLock(turn, terms.deadline)
+        try:
+            if taken:
+                if _creation_locks.get(place) is not turn:  # it was made meanwhile
+                    continue
+                found = yield from store.get(ref, terms)
+            if found is None:
+                found = yield from _make_and_store(store, terms, ref, make, operations)
+            if taken:
+                del _creation_locks[place]
+            return found
+        finally:
+            if taken:
+                turn.release()
+
+
+def _make_and_store(
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
+) -> Flow[Secret]:
+    """Make the value, store it unless there is one by now, and return what is stored."""
+    given = make()
+    value: Secret = given if isinstance(given, Secret) else (yield given)
+    # What was made, at a server perhaps, must not be lost because that took long.
+    terms = Terms(Deadline(terms.deadline.seconds), terms.interactive)
+    try:
+        if value.empty:
+            raise ArgumentValueError("Expected 'make' to return a value that is not empty")
+        check_value(store, value)
+        from ..best_practices import check_best_practices
+        from .protecting import encode_values
+
+        check_best_practices(ref, value, operations.strict)
+        encoded = (yield from encode_values(operations, terms, ref.service, {ref.name: value}))[ref.name]
+        for _ in range(_TRIES):
+            if isinstance(store, Creates):
+                yield from store.create(ref, encoded, terms, PLAIN)
+            else:
+                yield from _create_if_absent(store, terms, ref, encoded)
+            stored = yield from store.get(ref, terms)
+            if stored is not None:
+                return stored
+    finally:
+        value.wipe()
+    raise PlatformError(
+        f"the secret was created {_TRIES} times, but disappeared each time", hint="stop the process that is deleting it"
+    )
+
+
+# --- within a process -----------------------------------------------------------------------
+
+
+class _CreationLock:
+    """Lets one caller at a time make an entry's value.
+
+    Attributes:
+        thread, task: whose turn it is; a thread that runs no loop has no task.
+    """
+
+    def __init__(self) -> None:
+        self.lock = Lock("the lock for creating this secret")
+        self.thread: int | None = None
+        self.task: Any = None
+
+    def release(self) -> None:
+        self.thread = self.task = None
+        self.lock.release()
+
+
+_creation_locks: Final[dict[tuple[str, Ref], _CreationLock]] = {}  # of values that are being made, or could not be
+
+
+class _AcquireCreationLock(Request[bool]):
+    """Acquire a `_CreationLock`. Returns ``False`` on re-entry, from ``make`` or a signal handler."""
+
+    __slots__ = ("_deadline", "_turn")
+
+    def __init__(self, turn: _CreationLock, deadline: Deadline) -> None:
+        self._turn = turn
+        self._deadline = deadline
+
+    def perform(self) -> bool:
+        turn, me = self._turn, get_ident()
+        if turn.thread == me:  # also if a task of this thread's loop has it, which stands still meanwhile
+            return False
+        turn.lock.acquire(self._deadline).perform()
+        turn.thread = me
+        return True
+
+    async def perform_async(self) -> bool:
+        import asyncio
+
+        turn, me, task = self._turn, get_ident(), asyncio.current_task()
+        if turn.thread == me and turn.task in (None, task):
+            return False
+        await turn.lock.acquire(self._deadline).perform_async()
+        turn.thread, turn.task = me, task
+        return True
+
+
+# --- between processes ----------------------------------------------------------------------
+
+
+def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Flow[None]:
+    """Store the value if the entry is absent, where the store itself cannot do that as one step."""
+    held: FileLock | None = None
+    with suppress(AccessDeniedError, PlatformError, StorageFullError):  # a home that cannot be written to
+        held = yield from _acquire_file_lock(terms)
+    try:
+        found = yield from store.get(ref, terms)
+        if found is None:
+            yield from store.set(ref, value, terms, PLAIN)
+        else:
+            found.wipe()
+    finally:
+        if held is not None:
+            run_after_abandoned_calls(held.close)
+
+
+def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:
+    from ...system.files import lock
+    from ...system.files.private import make_directory
+
+    directory = state_directory()
+    if directory is None:
+        return None
+    yield Work(lambda: make_directory(directory), terms.deadline)
+    return (
+        yield from lock.acquire(
+            f"{directory}{os.sep}creating",
+            terms.deadline,
+            busy="another process did not finish creating a secret",
+            hint="check whether a keyring prompt is waiting for input",
+        )
+    )

@@ -1,0 +1,128 @@
+"""Keep protected entries protected when they are written.
+
+Imports nothing from ``middleware/protection/`` for other entries.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import AccessDeniedError, AmbiguousError, ArgumentValueError, CorruptError, StoreError, UnavailableError
+from ...model import Ref, Secret
+from ...model.home import default_home
+from ...model.ref import PROTECTION, is_reserved
+from ...model.secret import find_protected, is_protected
+from ...stores.provider import is_native
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...stores.store import Store, Terms
+    from .. import BaseOperations
+
+_UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)  # such a value can still be replaced
+
+
+def can_protect(store: str) -> bool:
+    """Return whether `fw protect` supports a store."""
+    return store == "vault" or is_native(store)
+
+
+def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[dict[str, Secret]]:
+    """Return the stored forms of the protected entries among ``names``, or in the whole service."""
+    found: dict[str, Secret] = {}
+    if (names is None or len(names) > 1) and hasattr(store, "get_many"):
+        found = yield from store.get_many(service, names, terms)
+    else:
+        if names is None:
+            from .entries import list_entries
+
+            names = [info.name for info in (yield from list_entries(store, terms, service))]
+        for name in names:
+            with suppress(*_UNREADABLE):
+                if (value := (yield from store.get(Ref(service, name), terms))) is not None:
+                    found[name] = value
+    protected = {name: found.pop(name) for name in find_protected(found)}
+    for value in found.values():
+        value.wipe()
+    return protected
+
+
+def encode_values(
+    operations: BaseOperations, terms: Terms, service: str, values: Mapping[str, Secret]
+) -> Flow[Mapping[str, Secret]]:
+    """Return what to write for these values: their stored forms if the entries are protected, else themselves."""
+    store = operations.store.chosen
+    assert store is not None
+    if is_reserved(service):
+        if service == PROTECTION and not operations.caller.rehearsing:
+            mark_store(store.name)
+        return values
+    given = find_protected(values)
+    if given and not operations.uses_stored_form:
+        raise ArgumentValueError(
+            "the value is the encrypted form of a protected secret",
+            hint="use `fw copy` to copy a protected secret",
+        )
+    if given and not operations.caller.rehearsing:
+        mark_store(store.name)
+    if operations.protects is False or not (operations.protects or _may_have_protected(operations, store.name)):
+        return values
+    if not can_protect(store.name):
+        raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
+    plain = [name for name in values if name not in given]
+    present = (yield from read_protected(store, terms, service, plain)) if plain else {}
+    wanted = {name: values[name] for name in (plain if operations.protects else present)}
+    if not wanted:
+        return values
+    from ..protection.encryption import encrypt_values
+
+    encrypted = yield from encrypt_values(store, terms, service, wanted, present)
+    for name, stored in encrypted.items():
+        operations.written[Ref(service, name)] = (hash(stored), hash(wanted[name]))
+    return {**values, **encrypted}
+
+
+def check_restore(operations: BaseOperations, store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
+    """Reject restoring a readable version of a protected entry, which an interrupted `fw protect` can leave behind."""
+    if not (_may_have_protected(operations, store.name) and hasattr(store, "get_version")):
+        return
+    if (yield from read_protected(store, terms, ref.service, [ref.name])):
+        value = yield from store.get_version(ref, number, terms)
+        if value is not None and not is_protected(value):
+            value.wipe()
+            raise ArgumentValueError(
+                f"the secret is protected, but version {number} is not",
+                hint="run `fw protect NAME` again to delete its readable versions",
+            )
+
+
+def _may_have_protected(operations: BaseOperations, store: str) -> bool:
+    """Whether to read an entry before writing it.
+
+    That costs a round trip to a keyring, so the library does it only if `mark_store` has marked that keyring.
+    """
+    if store == "vault":
+        return True
+    if not is_native(store):
+        return False
+    try:
+        return operations.caller.command is not None or os.path.exists(_locate_mark(store))
+    except UnavailableError:  # there is no home directory
+        return True
+
+
+def mark_store(store: str) -> None:
+    """Record that a keyring has protected entries."""
+    if is_native(store):
+        from ...system.files.private import create_private, make_directory
+
+        with suppress(OSError, StoreError):  # it exists, or the home directory is read-only
+            make_directory(default_home())
+            create_private(_locate_mark(store), b"")
+
+
+def _locate_mark(store: str) -> str:
+    return f"{default_home()}{os.sep}protected-{store}"

@@ -1,0 +1,58 @@
+"""Read several secrets of one service: in one call if the store supports it, else one by one.
+
+This is separate from ``entries.py``, whose import of the capability protocols takes as long as reading fifty secrets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError, CorruptError, ExpiredWarning, warn
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.partial_values import PartialValues
+from ...stores.store import Store, Terms
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+PER_SECRET_ERRORS = (ConflictError, CorruptError)  # errors that do not affect the other entries
+
+
+def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
+    if hasattr(store, "get_many"):  # not isinstance of `ability.ReadsMany`, which takes as long as five secrets
+        found: PartialValues[Secret] = PartialValues.of((yield from store.get_many(service, names, terms)))
+    else:
+        found = yield from _read_each(store, terms, service, names)
+    for name, error in found.unreadable.items():
+        error.store, error.service, error.name = store.name, service, name
+    for name, value in found.items():
+        if value.expires is not None:
+            warn_if_expired(Ref(service, name), value.expires)
+    return found
+
+
+def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
+    if names is None:
+        from .entries import list_entries
+
+        names = [info.name for info in (yield from list_entries(store, terms, service))]
+    found: PartialValues[Secret] = PartialValues()
+    for name in names:
+        try:
+            value = yield from store.get(Ref(service, name), terms)
+        except PER_SECRET_ERRORS as error:
+            found.unreadable[name] = error
+            continue
+        if value is not None:
+            found[name] = value
+    return found
+
+
+def warn_if_expired(ref: Ref, expires: datetime) -> None:
+    from datetime import UTC, datetime
+
+    if expires <= datetime.now(UTC):
+        when = expires.isoformat(" ", "minutes").partition("+")[0]
+        warn(f"{ref} expired on {when} UTC; store a new value with `fw set`", ExpiredWarning)

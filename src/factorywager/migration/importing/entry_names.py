@@ -1,0 +1,95 @@
+"""Choose the store entries for the variables of one folder."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import ArgumentValueError, CorruptError
+from ...formats.found import FoundValue
+from ...model import Ref, standard_names
+from ...model.reference import is_reference, parse
+from ...project import legacy_names
+from ...project.dotenv.lines import name_shadowed_entry
+from ...project.outcome import reveal_and_wipe
+from ..checkout import load_project, open_resolver
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...operations import Operations
+    from ...project.dotenv.layout import DotenvFile
+    from .targets import ImportTarget
+
+UNREAD_VALUE: Final = "unread-value"  # stands in for an earlier secret that is protected, missing or out of reach
+
+
+class EntryNamer:
+    """Names entries, so that no two variables share one, and finds those of earlier imports."""
+
+    def __init__(self, operations: Operations, target: ImportTarget) -> None:
+        self._operations = operations
+        self._target = target
+        self._names = {name: each.entry for name, each in target.declarations.items()}
+        self._claims: dict[tuple[str, str], tuple[str, str]] = {}
+        self.protected: set[str] = set()  # the variables that `list_earlier` has found to be protected
+
+    def name_all(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
+        """Choose the entries of these values, and of the lines that an earlier import left in their file."""
+        texts = {line.name: line.text for line in file.lines.values() if line.form != "value" and not line.is_shadowed}
+        texts |= {found.key: found.value for found in values}
+        new = [name for name in texts if name not in self._names]
+        former = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
+        spelled = yield from legacy_names.select_own_spellings(self._operations, service, new)
+        former = {name: name for name in spelled} | former
+        taken = set(self._names.values())
+        for name in new:
+            entry = (
+                _find_entry(texts[name], service) or former.get(name) or standard_names.name_for_variable(service, name)
+            )
+            self._names[name] = name if entry in taken else entry
+            taken.add(self._names[name])
+
+    def get_name(self, name: str) -> str:
+        """The entry of a variable."""
+        return self._names[name]
+
+    def claim(self, service: str, entry: str, value: str, file: str) -> str | None:
+        """Reserve an entry for a file's value; returns why that is not possible, as a clause."""
+        other, owner = self._claims.setdefault((service, entry), (value, file))
+        return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
+
+    def list_earlier(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[FoundValue, str]]]:
+        """The variable and the entry of each comment or reference in a file.  It never prompts.
+
+        Each has the value that `run` delivers, or else `UNREAD_VALUE`.  Those of a manifest without ``[dotenv]`` stay
+        as they are.  Those that it does not declare count if their entry exists.
+        """
+        target = self._target
+        governed, own = set(target.table.variables), target.written.get("secrets", {})
+        entries = {
+            name: name_shadowed_entry(self._names[name]) if line.is_shadowed else self._names[name]
+            for name, line in file.lines.items()
+            if line.form != "value" and name in self._names and (name in governed or name not in own)
+        }
+        for name in entries.keys() - governed:
+            if not (yield from self._operations.exists(Ref(target.name_service(profile), entries[name]))):
+                del entries[name]
+        names = [name for name in entries if name in governed and not file.lines[name].is_shadowed]
+        project, values = load_project(target.folder, [profile] if profile else ()) if names else None, {}
+        if project is not None:
+            # without a reason, some profiles give no values
+            with closing(open_resolver(self._operations.locked(), project)) as resolver, suppress(ArgumentValueError):
+                outcomes = yield from resolver.resolve_all(names, unlock=False)
+                self.protected.update(name for name, each in outcomes.items() if each.is_protected)
+                values = reveal_and_wipe(outcomes)
+                values = {name: values[name] for name in values if resolver.dotenv.is_stored(outcomes[name])}
+        return [(FoundValue(name, values.get(name, UNREAD_VALUE)), entry) for name, entry in entries.items()]
+
+
+def _find_entry(text: str, service: str) -> str | None:
+    """The entry to which a text refers, if it is one of this service."""
+    with suppress(CorruptError):
+        if is_reference(text) and (ref := parse(text).ref).service == service:
+            return ref.name
+    return None

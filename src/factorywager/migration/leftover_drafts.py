@@ -1,0 +1,96 @@
+"""Temporary files that a killed migration may have left beside its files, with values in plaintext."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from ..flow import Flow, Work
+from ..records.journal import Journal
+from . import drafts, notes
+from .notes import FileNote
+
+if TYPE_CHECKING:
+    from ..records.fingerprints import Fingerprints
+    from ..records.writer import JournalWriter
+    from ..system.files.exchange import ContentMatcher, FileDraft
+    from .transaction import MigrationContext
+
+_DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)")  # see `drafts.make_draft`
+
+
+def clean_up_drafts(
+    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote]
+) -> Flow[Journal[FileNote]]:
+    """Tidy up the drafts of a killed process, and record the files that it never changed.
+
+    Raises:
+        ConflictError: another program has changed a file since, so that the right version is not known.
+    """
+    for number, file in enumerate(journal.items):
+        if file.path is None:
+            continue
+        new, old = get_draft_pair(journal, number)
+        before, after = make_matchers(writer.fingerprints, file)
+        if file.begun is not False:
+            waits: bool = yield Work(partial(new.is_pending, after), context.operations.terms().deadline)
+            if waits:
+                journal = yield from writer.update_item(journal, number, file._replace(begun=False))
+        yield context.work(partial(new.recover, before, after))
+        yield context.work(partial(old.recover, after, before))
+    for beside in (yield from notes.read_side_files(writer.records, journal)):
+        yield context.work(beside.remove_draft)
+    return journal
+
+
+def get_draft_pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, FileDraft]:
+    """The drafts of a file, forwards and backwards.
+
+    Undoing follows a symbolic link that has taken the file's place since.
+    """
+    path = journal.items[number].path
+    assert path is not None  # the callers have checked
+    return (
+        drafts.make_draft(path, journal.identity, number, "new"),
+        drafts.make_draft(os.path.realpath(path), journal.identity, number, "old"),
+    )
+
+
+def make_matchers(fingerprints: Fingerprints, file: FileNote) -> tuple[ContentMatcher, ContentMatcher]:
+    """Recognize a file as it was before, and after."""
+    return (
+        lambda raw: fingerprints.matches(file.before, "file", raw),
+        lambda raw: fingerprints.matches(file.after, "file", raw),
+    )
+
+
+def list_remaining_drafts(journal: Journal[FileNote]) -> list[str]:
+    """The drafts that are still there; looks at the files' directories."""
+    return [
+        draft.at
+        for number, file in enumerate(journal.items)
+        if file.path is not None
+        for draft in get_draft_pair(journal, number)
+        if os.path.lexists(draft.at)
+    ]
+
+
+def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileNote]]) -> list[str]:
+    """Drafts beside these files that no journal knows: of a migration into another store, or one without records."""
+    known = {
+        draft.at
+        for journal in journals
+        for number, file in enumerate(journal.items)
+        if file.path is not None
+        for draft in get_draft_pair(journal, number)
+    }
+    found: list[str] = []
+    for folder in sorted({os.path.dirname(path) for path in paths}):
+        with suppress(OSError):
+            names = sorted(os.listdir(folder))
+            found += [f"{folder}{os.sep}{name}" for name in names if _DRAFT.fullmatch(name)]
+    return [at for at in found if at not in known]

@@ -1,0 +1,114 @@
+"""Read the migration records of version 1.3.8 in the current format.
+
+They are in the same vault, under other names and without items.  A command that only reads converts them in memory; the
+first one that takes the lock converts them permanently, in one transaction, so that each run is in one of the two
+forms.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from ..flow import Flow
+from ..model import Ref, Secret
+from ..records.journal import Journal, Stage, encode_journal
+from ..records.reader import KEY, PREVIOUS_KEY, SERVICE
+from .notes import LEGACY_SERVICE, MIGRATIONS, EntryNote, FileNote
+from .plan import FileTreatment
+
+if TYPE_CHECKING:
+    from ..model import Info
+    from ..stores.store import Terms
+    from ..stores.vault.entries import VaultEntries
+    from ..stores.vault.store import VaultStore
+
+_JOURNAL: Final = "journal/"
+_STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.UNDOING}
+
+
+class MigrationRecords:
+    """A view of the records' vault in which legacy records appear converted.
+
+    Each record is looked for under its earlier name first: another process may convert it at this moment.
+    """
+
+    def __init__(self, vault: VaultStore) -> None:
+        self._vault = vault
+
+    def list(self, service: str, terms: Terms) -> Flow[list[Info]]:
+        legacy = yield from self._vault.list(LEGACY_SERVICE, terms)
+        found = {info.name: info for info in (yield from self._vault.list(service, terms))}
+        return [
+            *(
+                {_to_current_name(info.name): info._replace(name=_to_current_name(info.name)) for info in legacy}
+                | found
+            ).values()
+        ]
+
+    def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
+        return (yield from self.get_many(ref.service, [ref.name], terms)).get(ref.name)
+
+    def get_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[dict[str, Secret]]:
+        legacy = yield from self._vault.get_many(LEGACY_SERVICE, [_to_legacy_name(name) for name in names], terms)
+        found = yield from self._vault.get_many(service, names, terms)
+        for name in names:
+            if name not in found and _to_legacy_name(name) in legacy:
+                found[name] = _convert_record(name, legacy[_to_legacy_name(name)])
+        return found
+
+    def convert(self, terms: Terms) -> Flow[None]:
+        """See `LegacyRecords`."""
+        yield from self._vault.access.write(_convert, terms)
+
+
+def _convert(entries: VaultEntries) -> None:
+    # The key stays as well: if the earlier version is used again, its fingerprints are under a key that is known here.
+    key = entries.get(Ref(LEGACY_SERVICE, KEY.name))
+    if key is not None:
+        now = entries.get(KEY)
+        if now != key:
+            entries.set(KEY if now is None else PREVIOUS_KEY, key, None)
+    for info in entries.list(LEGACY_SERVICE):
+        if info.name != KEY.name and (value := entries.get(Ref(LEGACY_SERVICE, info.name))) is not None:
+            name = _to_current_name(info.name)
+            entries.set(Ref(SERVICE, name), _convert_record(name, value), None)
+            entries.delete(Ref(LEGACY_SERVICE, info.name))
+
+
+def _to_current_name(name: str) -> str:
+    if name == KEY.name or name.startswith(_JOURNAL):
+        return name
+    identity, _, kept = name.partition("/")
+    return f"{identity}/kept/{kept}"
+
+
+def _to_legacy_name(name: str) -> str:
+    return KEY.name if name == PREVIOUS_KEY.name else name.replace("/kept/", "/", 1)
+
+
+def _convert_record(name: str, value: Secret) -> Secret:
+    """A record's value; only journals have another form."""
+    if not name.startswith(_JOURNAL):
+        return value
+    from json import loads
+
+    with value.lease() as view:
+        return Secret(encode_journal(_convert_journal(loads(bytes(view))), MIGRATIONS.codec))
+
+
+def _convert_journal(document: dict[str, Any]) -> Journal[FileNote]:
+    entries: list[list[EntryNote]] = [[] for _ in document["files"]]
+    for each in document["entries"]:
+        entries[each.pop("file")].append(EntryNote(**each))
+    files = tuple(
+        FileNote(
+            **file,
+            service=document["service"],
+            treatment=FileTreatment(document["treatment"]),
+            entries=tuple(own),
+            begun=None if file["after"] else False,
+        )
+        for file, own in zip(document["files"], entries, strict=True)
+    )
+    return Journal(document["identity"], document["begun"], document["undo_until"], _STAGES[document["stage"]], files)

@@ -1,0 +1,207 @@
+"""Choose the service for a folder's values, so that two projects do not share entries by accident.
+
+It is the one that the folder has already, else one that is made of the project's name in git's remote, or in the file
+of its packages.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+from zlib import crc32
+
+from ..errors import ArgumentValueError
+from ..formats.names import may_be_secret
+from ..model.ref import validate_name
+from ..project.dotenv.file_names import parse_profile
+from ..project.folder_services import find_folder_service, list_folder_services
+from ..records.journal import Journal
+from ..system.files.reading import read_regular_file
+from ..system.repositories import find_worktree_root, resolve_git_file
+from . import notes
+from .importing.finding import find_top
+from .notes import FileNote
+
+_MAX_BYTES: Final = 1 << 20  # bytes of a file of packages
+_LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
+
+_REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S+)', re.MULTILINE)
+# git-fetch's documentation, "GIT URLS": a URL, or host:path; an account before the host is not part of the name
+_ADDRESS: Final = re.compile(
+    r"(?:[a-z][a-z0-9+.-]*://)?(?:[^/@\s]*@)?(?P<host>[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+)(?::[0-9]+(?=/))?[:/]+(?P<path>\S+)"
+)
+_INVALID_CHARACTERS: Final = re.compile(r"[^a-z0-9_-]+")
+
+
+class ProjectServices(NamedTuple):
+    """The services that a folder's values may go to.
+
+    Attributes:
+        earlier: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
+        own: made of the project's name; ``None`` without files.
+
+    .. versionadded:: 1.4
+    """
+
+    earlier: str | None = None
+    own: str | None = None
+
+    @classmethod
+    def of(cls, paths: Sequence[str], journals: Sequence[Journal[FileNote]]) -> ProjectServices:
+        """Those of the folder of these files, or of the folder that holds the folders of all of them.
+
+        Args:
+            paths: absolute, free of symbolic links.
+            journals: the earlier migrations.
+        """
+        if (folder := find_common_folder(paths)) is None:
+            return cls()
+        own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.list_paths(one)))
+        earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
+        return cls(earlier or find_folder_service(folder, above=False), _derive_service(folder))
+
+    @property
+    def proposed(self) -> str | None:
+        """The service to propose: the same as the last time."""
+        return self.earlier or self.own
+
+    def other_than(self, service: str) -> str | None:
+        """A service that keeps the project's values apart, if that one has values of others."""
+        return next((one for one in self if one not in (None, service)), None)
+
+
+def _strip_profile(journal: Journal[FileNote]) -> str:
+    """The service of a migration's project, without the profile that its file is for."""
+    first = journal.items[0]
+    profile = parse_profile(os.path.basename(first.path or ""))
+    return first.service.removesuffix(f"/{profile}") if profile else first.service
+
+
+def find_common_folder(paths: Sequence[str]) -> str | None:
+    """The folder of these files, or the one that holds the folders of all of them; ``None`` without files.
+
+    Args:
+        paths: absolute, free of symbolic links.
+    """
+    folders = {os.path.dirname(path) for path in paths}
+    try:
+        return os.path.commonpath(folders) if folders else None
+    except ValueError:  # on several drives
+        return None
+
+
+def is_settings_folder(folder: str) -> bool:
+    """Whether a folder has the user's own settings, such as ``~/.aws``, as long as nobody makes a project of it."""
+    home = os.path.realpath(os.path.expanduser("~"))
+    root = find_worktree_root(folder) or folder
+    inner = os.path.relpath(root, home) if root.startswith(home + os.sep) else root
+    return root in (home, os.sep) or any(part.startswith(".") for part in inner.split(os.sep) if part)
+
+
+def _derive_service(folder: str) -> str:
+    taken = _list_taken_services(folder)
+    for parts in _list_name_candidates(folder, len(taken)):
+        service = ".".join(part for part in map(_slugify, parts) if part)
+        try:
+            if "." in service and service not in taken and not may_be_secret(service):
+                return validate_name(service)
+        except ArgumentValueError:
+            continue
+    return f"{_LOCAL_DOMAIN}.project-{crc32(os.fsencode(folder)):08x}"  # no name is usable
+
+
+def _list_taken_services(folder: str) -> set[str]:
+    """The services of other projects that are only on this machine: many a package is called ``app``."""
+    own = _identify_folder(folder)
+    return {
+        service
+        for other, service in list_folder_services()
+        if service.startswith(f"{_LOCAL_DOMAIN}.") and os.path.isdir(other) and _identify_folder(other) != own
+    }
+
+
+def _identify_folder(folder: str) -> tuple[str, str]:
+    """The place of a folder in its repository, which is the same in each work tree; else the folder itself."""
+    top = find_worktree_root(folder)
+    return (folder, "") if top is None else (_find_repository(top) or top, os.path.relpath(folder, top))
+
+
+def _slugify(name: str) -> str:
+    """Turn a name into a part of a service.
+
+    A name with letters that have no ASCII equivalent gets a checksum, to keep different names apart.
+    """
+    from unicodedata import normalize
+
+    part = _INVALID_CHARACTERS.sub("-", name.lower()).strip("-_")
+    if all(normalize("NFKD", each)[0].isascii() for each in name if each.isalpha()):
+        return part
+    return f"{part or 'project'}-{crc32(normalize('NFC', name).encode(errors='surrogateescape')) % 10_000:04}"
+
+
+def _list_name_candidates(folder: str, taken: int) -> Iterator[list[str]]:
+    """The possible names of the project, the best first: one more than are taken."""
+    root = find_top(folder) or folder
+    remote = _find_remote(root)
+    within = os.path.relpath(folder, root).split(os.sep) if folder != root else []
+    if remote is not None:
+        yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *within]
+    for file, name_in in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):
+        name = name_in(_read_text(os.path.join(folder, file)))
+        if name:
+            yield [_LOCAL_DOMAIN, *name.split("/")]
+    yield [_LOCAL_DOMAIN, os.path.basename(root), *within]
+    for number in range(2, taken + 2):
+        yield [_LOCAL_DOMAIN, f"{os.path.basename(root)}-{number}", *within]
+
+
+def _find_remote(root: str) -> re.Match[str] | None:
+    """The remote from which a repository came: ``origin``, else its first one."""
+    if (at := _find_repository(root)) is None:
+        return None
+    remotes = dict(reversed(_REMOTE.findall(_read_text(os.path.join(at, "config")))))
+    url = remotes.get("origin") or next(reversed(remotes.values()), "")
+    return _ADDRESS.fullmatch(url)
+
+
+def _find_repository(top: str) -> str | None:
+    """The repository of a work tree."""
+    at = os.path.join(top, ".git")
+    try:
+        return resolve_git_file(at) if os.path.isfile(at) else at
+    except OSError:
+        return None
+
+
+def _read_pyproject_name(text: str) -> str | None:
+    import tomllib
+
+    try:
+        document = tomllib.loads(text)
+    except (ValueError, RecursionError):
+        return None
+    return _get_string(document, "project", "name") or _get_string(document, "tool", "poetry", "name")
+
+
+def _read_package_name(text: str) -> str | None:
+    try:
+        return _get_string(json.loads(text), "name")
+    except (ValueError, RecursionError):
+        return None
+
+
+def _get_string(document: Any, *path: str) -> str | None:
+    for name in path:
+        document = document.get(name) if isinstance(document, dict) else None
+    return document if isinstance(document, str) else None
+
+
+def _read_text(path: str) -> str:
+    """A file's text; empty if it cannot be read: a name is only a proposal."""
+    try:
+        return read_regular_file(path, _MAX_BYTES).decode(errors="replace")
+    except OSError:
+        return ""

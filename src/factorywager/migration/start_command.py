@@ -1,0 +1,156 @@
+"""`find_start_command`: the one command that starts a folder's project for development."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from ..system.repositories import list_search_path
+from .starting.folder import JUSTFILES, MAKEFILES, ProjectFolder
+
+_LOCK_FILES: Final = {
+    "pnpm-lock.yaml": "pnpm",
+    "pnpm-workspace.yaml": "pnpm",
+    "bun.lock": "bun",
+    "bun.lockb": "bun",
+    "yarn.lock": "yarn",
+    "package-lock.json": "npm",
+}
+_PYTHON_LOCK_FILES: Final = {"uv.lock": "uv", "poetry.lock": "poetry", "pdm.lock": "pdm", "Pipfile": "pipenv"}
+_PYTHON_REQUIREMENTS: Final = ("pyproject.toml", "requirements.txt", "Pipfile")
+
+_DEV_SCRIPTS: Final = ("dev", "start:dev", "develop")  # NestJS has the second, Gatsby and Strapi the third
+_OTHER_SCRIPTS: Final = ("start", "serve")
+
+# The files that each tool finds without being told.
+_COMPOSE_FILES: Final = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
+_FASTAPI_FILES: Final = ("main.py", "app.py", "api.py", "app/main.py", "app/app.py", "app/api.py")
+_FLASK_FILES: Final = ("app.py", "wsgi.py", "app/__init__.py")
+_GRADLE_FILES: Final = ("build.gradle", "build.gradle.kts")
+_TASK_TOOLS: Final = {"make": MAKEFILES, "just": JUSTFILES, "task": ("Taskfile.yml", "Taskfile.yaml")}
+
+_LOADS_DOTENV: Final = r"\.env|dotenv"
+_GO_MAIN: Final = re.compile(r"(?m)^package main\b")
+
+
+def find_start_command(folder: str) -> str | None:
+    """The command that a developer types in this folder, without `fw run`; ``None`` if its files do not show one."""
+    return next(_list_commands(ProjectFolder(folder)), None)
+
+
+def _list_commands(folder: ProjectFolder) -> Iterator[str]:
+    """Every command that fits, the best first."""
+    # Backend frameworks come first: beside them, the scripts of package.json usually only build assets.
+    yield from _list_backend_commands(folder)
+    yield from _list_script_commands(folder, _DEV_SCRIPTS)
+    yield from _list_task_commands(folder, "dev")
+    yield from _list_script_commands(folder, _OTHER_SCRIPTS)
+    # A task that loads the dotenv file gives the program its settings; the compiler's own command would not.
+    if not any(re.search(_LOADS_DOTENV, folder.read_text(name)) for names in _TASK_TOOLS.values() for name in names):
+        yield from _list_compiler_commands(folder)
+    for target in ("run", "start", "serve", "server", "run[/_-](?:api|app|dev|local|server)"):
+        yield from _list_task_commands(folder, target)
+    yield from _list_compiler_commands(folder)
+    if folder.has(*_COMPOSE_FILES):
+        yield "docker compose up"
+    yield from _list_program_commands(folder)
+
+
+def _list_backend_commands(folder: ProjectFolder) -> Iterator[str]:
+    if folder.has("manage.py"):
+        yield f"{_find_python_runner(folder)}python manage.py runserver"
+    if folder.has("artisan"):  # without the option, Laravel passes only a few variables on to its server
+        yield "php artisan serve --no-reload"
+    if folder.has("symfony.lock"):
+        yield "symfony serve"
+    if folder.has("bin/dev"):
+        yield "bin/dev"
+    if folder.has("bin/rails"):
+        yield "bin/rails server"
+    yield from _list_fastapi_commands(folder)
+    if folder.has(".flaskenv") or any("Flask(" in folder.read_text(name) for name in _FLASK_FILES):
+        yield f"{_find_python_runner(folder)}flask run"
+
+
+def _list_fastapi_commands(folder: ProjectFolder) -> Iterator[str]:
+    """`fastapi dev` needs an extra that old versions do not have; uvicorn starts any version."""
+    for name in _FASTAPI_FILES:
+        if "FastAPI(" not in (text := folder.read_text(name)):
+            continue
+        runner = _find_python_runner(folder)
+        requirements = "\n".join(map(folder.read_text, _PYTHON_REQUIREMENTS)).lower()
+        if re.search(r"fastapi-cli|fastapi\b.*\bstandard\b(?<!uvicorn\[standard)", requirements):
+            yield f"{runner}fastapi dev"
+        elif found := re.search(r"(?m)^(\w+)[^=\n]*= *(?:fastapi\.)?FastAPI\(|^(app)\b[^=\n]*=", text):
+            yield f"{runner}uvicorn {name.removesuffix('.py').replace('/', '.')}:{found[1] or found[2]} --reload"
+
+
+def _list_script_commands(folder: ProjectFolder, names: tuple[str, ...]) -> Iterator[str]:
+    scripts = folder.read_scripts()
+    for name in names:
+        if name in scripts:
+            manager = _find_package_manager(folder)
+            needs_run = manager == "bun" or (manager == "npm" and name != "start")
+            yield f"{manager} run {name}" if needs_run else f"{manager} {name}"
+        if any(name in folder.read_scripts(file, "tasks") for file in ("deno.json", "deno.jsonc")):
+            yield f"deno task {name}"
+
+
+def _list_task_commands(folder: ProjectFolder, target: str) -> Iterator[str]:
+    """The commands for the targets that match a pattern."""
+    for tool, names in _TASK_TOOLS.items():
+        indent = "  " if tool == "task" else ""
+        for found in re.findall(rf"(?m)^{indent}({target}) *:(?!:?=)", "\n".join(map(folder.read_text, names))):
+            yield f"{tool} {found}"
+
+
+def _list_program_commands(folder: ProjectFolder) -> Iterator[str]:
+    """The commands for a project that is started by the name of its main file."""
+    for name in ("streamlit_app.py", "main.py", "app.py", "bot.py"):
+        if folder.has(name):
+            program = "streamlit run" if "import streamlit" in folder.read_text(name) else "python"
+            yield f"{_find_python_runner(folder)}{program} {name}"
+    yield from (f"node {name}" for name in ("server.js", "app.js") if folder.has(name) and folder.has("package.json"))
+
+
+def _list_compiler_commands(folder: ProjectFolder) -> Iterator[str]:
+    if folder.has("go.mod"):
+        if _GO_MAIN.search(folder.read_text("main.go")):
+            yield "go run ."
+        packages = ["cmd", *(f"cmd/{name}" for name in folder.list_names("cmd") if re.fullmatch(r"[\w.-]+", name))]
+        programs = [each for each in packages if folder.has(f"{each}/main.go")]
+        servers = [each for each in programs if os.path.basename(each) in ("server", "api", "web", "app")]
+        if len(programs) == 1 or servers:
+            yield f"go run ./{(servers or programs)[0]}"
+    if folder.has("Cargo.toml") and folder.has("src/main.rs"):
+        yield "cargo run"
+    if folder.has("mvnw") and "spring-boot" in folder.read_text("pom.xml"):
+        yield "./mvnw spring-boot:run"
+    if folder.has("gradlew") and "springframework.boot" in "".join(map(folder.read_text, _GRADLE_FILES)):
+        yield "./gradlew bootRun"
+
+
+def _find_package_manager(folder: ProjectFolder) -> str:
+    for each in _walk_up(folder):
+        declared = str(each.read_json("package.json").get("packageManager")).partition("@")[0]
+        if declared in _LOCK_FILES.values():
+            return declared
+        for name, manager in _LOCK_FILES.items():
+            if each.has(name):
+                return manager
+    return "npm"
+
+
+def _find_python_runner(folder: ProjectFolder) -> str:
+    """The words that run a command in the project's virtual environment, with a space after them."""
+    tools = (tool for each in _walk_up(folder) for name, tool in _PYTHON_LOCK_FILES.items() if each.has(name))
+    return next((f"{tool} run " for tool in tools), "")
+
+
+def _walk_up(folder: ProjectFolder) -> Iterator[ProjectFolder]:
+    """The folder and its parents, up to the root of its repository.  A stray lock file in the home does not count."""
+    home = os.path.realpath(os.path.expanduser("~"))
+    yield folder
+    yield from (ProjectFolder(each) for each in list_search_path(folder.path)[1:] if each != home)

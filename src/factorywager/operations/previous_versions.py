@@ -1,0 +1,121 @@
+"""Find previous versions that may still be valid: all that are not known to be revoked.
+
+Replacing a value with `set`, `restore` or by hand only changes the store, and revokes nothing. A store that can return
+all previous versions at once is asked for all of them. A server needs one request for each, so by default it is only
+asked about secrets that have leaked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import NamedTuple
+
+from ..flow import Flow
+from ..model import Ref, Secret, Version
+from ..model.operation import Verb
+from ..model.secret import is_protected
+from ..records.leaks import Leak, LeakRecords
+from ..stores.abilities import Formers, HasFormer
+from ..stores.store import Store, Terms
+from . import Operations
+
+
+class PreviousVersion(NamedTuple):
+    """A value that an entry had.
+
+    Attributes:
+        value: ``None`` if the store does not keep it, cannot read it, or it is protected.
+        version: ``None`` if the store does not keep it.
+        leak: ``None`` if no leak of it is known.
+        is_revoked: whether it is known to be revoked.
+    """
+
+    ref: Ref
+    value: Secret | None
+    version: Version | None
+    leak: Leak | None
+    is_revoked: bool = False
+
+
+class PreviousVersions(NamedTuple):
+    """The previous versions that were found in a store.
+
+    Attributes:
+        values: by entry, the oldest first.
+        unasked: the entries whose earlier values the store was not asked for.
+    """
+
+    values: list[PreviousVersion]
+    unasked: set[Ref]
+
+
+def find_previous_versions(
+    operations: Operations,
+    refs: Collection[Ref],
+    known: LeakRecords,
+    *,
+    asks: bool = False,
+    revoked: bool = False,
+    decrypts: bool = False,
+) -> Flow[PreviousVersions]:
+    """The earlier values of these entries that may still be valid.
+
+    Args:
+        refs: entries, which may be gone by now.
+        known: the records of leaked and revoked values.
+        asks: ask a server for all of them, one by one.
+        revoked: return the revoked ones too.
+        decrypts: return protected values too, which may prompt.
+
+    .. versionadded:: 1.4
+    """
+    operations = operations.internally("searched for earlier values").stored()
+    lost = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
+    found: list[PreviousVersion] = []
+    unasked: set[Ref] = set()
+    for service in sorted({ref.service for ref in refs}):
+        names = sorted(ref.name for ref in refs if ref.service == service)
+        formers = yield from operations.administer(Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names)
+        if formers is None:
+            wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in lost)]
+            unasked |= {Ref(service, name) for name in names if name not in wanted}
+            formers = yield from _read_one_by_one(operations, service, wanted)
+        for name, version, stored in formers:
+            ref = Ref(service, name)
+            if stored is None or (is_protected(stored) and not decrypts):
+                found.append(PreviousVersion(ref, None, version, None))
+                continue
+            value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
+            leak = next(
+                (each for each in lost if each.ref == ref and (each.matches(value) or each.matches(stored))), None
+            )
+            is_revoked = leak is None and known.is_revoked(value)
+            if revoked or not is_revoked:
+                found.append(PreviousVersion(ref, value, version, leak, is_revoked))
+            else:
+                value.wipe()
+    kept = [each.leak for each in found]
+    found += [PreviousVersion(leak.ref, None, None, leak) for leak in lost if leak not in kept]
+    return PreviousVersions(found, unasked)
+
+
+def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:
+    """Reads what a store has at hand; ``None`` if it has to be asked for each value."""
+
+    def read(store: Store, terms: Terms) -> Flow[Formers | None]:
+        if isinstance(store, HasFormer):
+            return (yield from store.former(service, names, terms))
+        return None if hasattr(store, "versions") else []
+
+    return read
+
+
+def _read_one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[Formers]:
+    found: Formers = []
+    for name in names:
+        ref = Ref(service, name)
+        for version in (yield from operations.versions(ref)):
+            value = None if version.current else (yield from operations.get_version(ref, version.number))
+            if value is not None:
+                found.append((name, version, value))
+    return found

@@ -1,0 +1,116 @@
+"""The record of the variables that `fw` has set, which tells them from those that the user has set.
+
+The record is one variable, with a keyed hash of each ``NAME=value``.  The key is in a private file, so the record
+reveals no value.  A variable that was changed since no longer matches, and none does where the key is out of reach, as
+in a container: those are the caller's own.  `inheritance` decides what a project makes of the others.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Final
+
+from ..errors import FactoryWagerError
+from ..model.digests import blake2b
+from ..model.home import state_directory
+from ..model.settings import DELIVERED, STORE, is_behind_broker
+from ..system.files.private import create_atomically, make_directory, read_private
+
+if TYPE_CHECKING:
+    from ..model.settings import Settings
+    from .manifest.compiled import Manifest
+
+# `run` only adds to these, so they stay the caller's.
+EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV")
+
+# The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
+DECLARED, SETTING, GIVEN = "d", "s", "g"
+
+VariableOrigin = tuple[str, str, str, int]
+"""A variable's kind, its project's service, the result of `describe_choice`, and the time in ms (0 for now)."""
+
+_VERSION: Final = "1"  # a record of another version is ignored
+_KEY_SIZE: Final = 32  # bytes
+_HASH_SIZE: Final = 6  # bytes; 2,000 hashes fit into a variable on Windows
+_MAX_LENGTH: Final = 32_000 if os.name == "nt" else 130_000  # characters of a variable (execve(2))
+
+
+def read_key(directory: str, *, create: bool) -> bytes | None:
+    """Return this user's key in a state directory; ``None`` if there is none.
+
+    Raises:
+        AccessDeniedError, StorageFullError, PlatformError: it cannot be read or created.
+    """
+    path, raw = os.path.join(directory, "hook", "key"), bytearray(_KEY_SIZE)
+    if read_private(path, memoryview(raw)) is not None:
+        return bytes(raw)
+    if not create:
+        return None
+    make_directory(os.path.dirname(path))
+    create_atomically(path, os.urandom(_KEY_SIZE))  # another process may be first
+    return read_key(directory, create=False)
+
+
+def find_key(*, create: bool = False) -> bytes | None:
+    """Return the key in the user's home or, if that is missing or read-only, in the temporary directory."""
+    temporary = os.environ.get("TMPDIR") or "/tmp"  # noqa: S108 - the folder in it is checked
+    spare = None
+    if sys.platform != "win32":
+        spare = f"{temporary}/factorywager-{os.geteuid()}"
+    for directory in filter(None, (state_directory(), spare)):
+        try:
+            if create and directory == spare:
+                make_directory(directory)  # which rejects one that another user has planted
+            if (key := read_key(directory, create=create)) is not None:
+                return key
+        except FactoryWagerError:
+            continue
+    return None
+
+
+def describe_choice(manifest: Manifest, settings: Settings, modes: Collection[str] = ()) -> str:
+    """Return the profiles and the store that were selected instead of the default ones; empty if there are none."""
+    store, origin = settings.find(STORE)
+    profiles = [each for each in (*manifest.profiles, *sorted(modes)) if each != "default"]
+    return ",".join([*profiles, f"store={store}"] if origin == "flag" else profiles)
+
+
+def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, VariableOrigin]) -> dict[bytes, bytes]:
+    """Return the variable that records these; nothing behind the broker, where only the environment has values."""
+    key = find_key(create=True) if origins and not is_behind_broker() else None
+    if key is None:
+        return {}
+    groups: dict[VariableOrigin, list[str]] = {}
+    for name, origin in origins.items():
+        groups.setdefault(origin, []).append(_hash(key, name, variables[name]))
+    now = time.time_ns() // 1_000_000
+    fields = [
+        f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{when or now}.{''.join(hashes)}"
+        for (kind, service, choice, when), hashes in groups.items()
+    ]
+    return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_MAX_LENGTH]}
+
+
+def read_record(environment: Mapping[str, str]) -> dict[str, VariableOrigin]:
+    """Return the variables that still have the value that was recorded."""
+    version, *groups = environment.get(DELIVERED, "").split(":")
+    if version != _VERSION or (key := find_key()) is None:
+        return {}
+    known: dict[str, VariableOrigin] = {}
+    try:
+        for group in groups:
+            kind, service, choice, when, hashes = group.split(".")
+            origin = (kind, os.fsdecode(bytes.fromhex(service)), os.fsdecode(bytes.fromhex(choice)), int(when))
+            known |= {hashes[at : at + 2 * _HASH_SIZE]: origin for at in range(0, len(hashes), 2 * _HASH_SIZE)}
+    except ValueError:
+        pass  # the rest was cut off
+    hashed = {name: _hash(key, os.fsencode(name), os.fsencode(value)) for name, value in environment.items()}
+    return {name: known[each] for name, each in hashed.items() if each in known}
+
+
+def _hash(key: bytes, name: bytes, value: bytes) -> str:
+    """BLAKE2 allows the key as a prefix, which takes one block less than its ``key`` argument."""
+    return blake2b(b"%b%b=%b" % (key, name.upper(), value), digest_size=_HASH_SIZE).hexdigest()

@@ -1,0 +1,148 @@
+"""Find the code and configuration that give a variable a default, which applies only while the variable is not set.
+
+A dotenv file is loaded late and loses to such a default, while a variable that `run` sets would win.  An assignment
+without a condition wins in both cases, so it is not searched for.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import deque
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING, Final
+
+from ...system.files.descriptor import is_link
+from .forms import find_obstacle, is_store_first
+from .layout import is_searched, read_source
+from .modes import TEST, is_loaded_in, is_test_path
+
+if TYPE_CHECKING:
+    from .layout import DotenvLayout
+
+_CODE: Final = (
+    ".py", ".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".rb", ".rake", ".php", ".go", ".rs",
+)  # fmt: skip
+_SCRIPTS: Final = (
+    ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
+)  # fmt: skip
+_MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
+
+# NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
+_VARIABLE: Final = r"""(?:env|ENV|environ|_SERVER)(?:\.NAME\b|\[["']NAME["']\])"""
+_ASSIGNS: Final = r"""(?:VARIABLE\s*=(?!=)|(?:[sS]etenv|putenv|set_var)\(\s*["']NAME["'=])"""
+_READS_OR: Final = (
+    r"""(?:(?:[gG]etenv|environ\.get|ENV\.fetch)\(\s*["']NAME["']\s*(?:,|\)\s*(?:or\b|\?:))"""
+    r"""|VARIABLE\s*(?:\|\||\?\?))(?!\s*(?:""|''|None\b))"""
+)
+_IN_CODE: Final = (
+    r"""environ\.setdefault\(\s*["']NAME["']""",
+    r"VARIABLE\s*(?:\?\?|\|\|)=",
+    r"ASSIGNS\s*[^\n]{0,80}READS_OR",
+    r"ASSIGNS[^\n]{0,200}\b(?:if|unless)\b[^\n]{0,80}\bNAME\b",
+    r"\b(?:if|unless)\b(?:(?!delete|pop|[uU]nset)[^\n]){0,80}\bNAME\b(?:(?!delete|pop|[uU]nset).){0,160}?ASSIGNS",
+)
+_IN_SCRIPT: Final = (
+    r"\$\{NAME:?[-=](?!\})",  # a shell
+    r"-z\s+\W{1,4}NAME\b.{0,120}?\bNAME=",
+    r"\bNAME\s*\?=",  # make
+    r"""<(?:env|server)\s[^>]{0,200}\bname=["']NAME["']""",  # PHPUnit
+    r"\bD:(?:R:)?NAME\s*=|\bNAME\s*=[^\n]{0,300}skip_if_set",  # pytest-env
+    r"\{env:NAME:[^}]",  # tox
+)
+# A loop or a spread that applies a table of defaults, and a row of such a table.
+_APPLIES_TABLE: Final = (
+    r"environ\.setdefault\(\s*\w|(?:env|ENV)\[\w+\]\s*(?:\?\?|\|\|)=|,\s*(?:\.\.\.process\.env|\*\*os\.environ),?\s*\}"
+)
+_ROW: Final = r"""(?<![\w.])NAME["']?\s*(?::|=>?)\s*["'`]"""
+_COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
+
+
+def may_set_defaults(path: str) -> bool:
+    """Whether a file is of a kind that `has_default` understands."""
+    return path.endswith(_CODE + _SCRIPTS) and not path.endswith("Dockerfile")
+
+
+def applies_to_tests(path: str, directory: str) -> bool:
+    """Whether a default is meant for tests, or is in a script that may run them, and not in the app's own code."""
+    return not path.endswith(_CODE) or is_test_path(path, directory)
+
+
+def has_default(path: str, directory: str, text: str, name: str) -> bool:
+    """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
+    text = re.sub(_COMMENT, "", text, flags=re.DOTALL)
+    patterns = list(_IN_CODE if path.endswith(_CODE) else _IN_SCRIPT)
+    if path.endswith(_CODE):
+        patterns += [_READS_OR] if is_test_path(path, directory) else []
+        patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
+    pattern = "|".join(patterns).replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READS_OR)
+    pattern = pattern.replace("VARIABLE", _VARIABLE).replace("NAME", re.escape(name))
+    return re.search(pattern, text, re.DOTALL) is not None
+
+
+def search_setters(folder: str, names: Collection[str]) -> list[str]:
+    """Walk a folder for files with defaults: for each variable the nearest one, preferring one that tests apply."""
+    return sorted(set(_search_by_name(folder, names).values()))
+
+
+def list_setter_warnings(layout: DotenvLayout) -> list[str]:
+    """A warning for each file whose value may lose to a stored secret under `run`.  This walks the folder."""
+    directory, loaders = layout.table.directory, layout.loaders
+    lines = {name: line for name in layout.table.variables if (line := layout.find_line(name)) and line.is_moved}
+    can_refer = bool(loaders) and find_obstacle(loaders, "", has_plain=False) is None
+    setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
+    found: dict[str, list[str]] = {}
+    for name, line in lines.items():
+        home, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
+        assert home is not None
+        # `run` turns the comment into a reference for a dotenv file, where the loaders can expand one.
+        rivals = [] if can_refer else layout.find_other_files(name, home)
+        paths = [each.path for each in rivals if not (home.overrides(each) or each.overrides(home))]
+        known = layout.find_default_setters(name)
+        if name in setters and not (is_exact and known):
+            paths.append(setters[name])
+        for path in paths:
+            if path not in map(layout.locate, layout.table.hides):
+                found.setdefault(path, []).append(name)
+    return [_describe(layout, path, names, can_refer=can_refer) for path, names in found.items()]
+
+
+def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:
+    directory = layout.table.directory
+    text = f"{os.path.relpath(path)} also sets {', '.join(names)}"
+    if can_refer:
+        return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
+    is_for_tests = (
+        applies_to_tests(path, directory) if may_set_defaults(path) else is_loaded_in(path, directory, {TEST})
+    )
+    unless = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
+    return (
+        f"{text}; `fw run` overrides that with the stored value{unless}. To accept this, add the file to `hides` under "
+        f"[dotenv] in factorywager.toml"
+    )
+
+
+def _search_by_name(folder: str, names: Collection[str]) -> dict[str, str]:
+    found: dict[str, str] = {}
+    waiting = set(names)
+    for path, _ in zip(_walk(folder), range(_MAX_FILES), strict=False):
+        if not waiting:
+            break
+        text = read_source(path)
+        for name in [name for name in waiting if name in text and has_default(path, folder, text, name)]:
+            if applies_to_tests(path, folder):
+                found[name] = path
+                waiting.remove(name)
+            found.setdefault(name, path)
+    return found
+
+
+def _walk(top: str) -> Iterator[str]:
+    """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
+    waiting = deque([top])
+    while waiting:
+        folder, below, files = next(os.walk(waiting.popleft()), ("", [], []))
+        if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*below, *files]):
+            yield from (os.path.join(folder, name) for name in sorted(files) if may_set_defaults(name))
+            paths = (os.path.join(folder, name) for name in sorted(below) if is_searched(name))
+            waiting += [path for path in paths if not is_link(path)]

@@ -1,0 +1,146 @@
+"""Records of the service of each folder that has migrated secrets but no manifest.
+
+`migrate` records the service here, so that every command finds the entries from then on, also when the migration can no
+longer be undone.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.
+A record has its three lines twice: the format's number, the service, and the CRC-32 of both.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ..errors import ArgumentTypeError, ArgumentValueError, NotFoundError
+from ..model.home import state_directory
+from ..model.ref import validate_name
+from ..model.stored_format import StoredFormat
+from .location import get_current_directory, may_have_project
+
+if TYPE_CHECKING:
+    from .manifest_file import ManifestChange
+    from .project import Project
+
+FORMAT: Final = StoredFormat("the record of a directory's service", 1)
+
+_MAX_BYTES: Final = 4096  # bytes of one record
+_RECORD_FILE: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
+
+
+def list_current_services(load: Callable[[], Project]) -> Sequence[str]:
+    """The services of the project that rules the current directory, the strongest first; none outside of one.
+
+    Args:
+        load: returns the project, or raises `NotFoundError`.
+
+    Raises:
+        ArgumentValueError: the manifest is not valid.
+    """
+    if declared := list_declared_services(get_current_directory(), load):
+        return declared
+    own = find_folder_service(get_current_directory())
+    return () if own is None else (own,)
+
+
+def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]:
+    """The services that a folder's manifest names, the strongest first; none without a manifest.
+
+    Args:
+        load: as for `list_current_services`.
+    """
+    if may_have_project(folder):
+        with suppress(NotFoundError):
+            return load().manifest.services
+    return ()
+
+
+def find_folder_service(folder: str, *, above: bool = True) -> str | None:
+    """The service of a folder; ``None`` if there is no record.
+
+    Args:
+        folder: absolute, free of symbolic links.
+        above: whether the nearest folder above it in its repository counts too.
+    """
+    if not (root := _find_records_root()) or not os.path.isdir(root):
+        return None
+    from ..system.files.reading import read_owned
+    from ..system.repositories import list_search_path
+
+    for each in list_search_path(folder) if above else [folder]:
+        raw = read_owned(_locate_record(root, each), _MAX_BYTES)
+        if raw is not None:
+            with suppress(ArgumentTypeError, ArgumentValueError):
+                return validate_name(_decode_record(raw))
+    return None
+
+
+def plan_service_record(folder: str, service: str) -> ManifestChange | None:
+    """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
+    from ..system.files.reading import read_owned
+    from .manifest_file import ManifestChange
+
+    if (root := _find_records_root()) is None or find_folder_service(folder, above=False) == service:
+        return None
+    path = _locate_record(root, folder)
+    return ManifestChange(
+        path, read_owned(path, _MAX_BYTES), 2 * _encode_record(str(FORMAT.number), service), private=True
+    )
+
+
+def list_damaged_records() -> list[str]:
+    """The paths of records that cannot be read."""
+    from ..system.files.reading import read_owned
+
+    root = _find_records_root()
+    paths = [os.path.join(folder, _RECORD_FILE) for folder, _, names in os.walk(root or "") if _RECORD_FILE in names]
+    return [path for path in sorted(paths) if not _decode_record(read_owned(path, _MAX_BYTES) or b"")]
+
+
+def _encode_record(number: str, service: str) -> bytes:
+    from zlib import crc32
+
+    text = f"{number}\n{service}\n".encode()
+    return text + b"%08x\n" % crc32(text)
+
+
+def _decode_record(raw: bytes) -> str:
+    """The service in a record; empty if both of its halves are damaged.
+
+    Raises:
+        UnavailableError: a later version wrote it.
+    """
+    lines = raw.decode("utf-8", "replace").split("\n")
+    for at in (0, 3):
+        number, service = (*lines[at : at + 2], "", "")[:2]
+        half = _encode_record(number, service)
+        if half in raw:
+            FORMAT.check_version(number)
+            return service
+    return ""
+
+
+def list_folder_services() -> Iterator[tuple[str, str]]:
+    """Every folder that has a record, and its service.
+
+    .. versionadded:: 1.4
+    """
+    root = _find_records_root()
+    if root is None:
+        return
+    for directory, _, files in os.walk(root):
+        if _RECORD_FILE in files:
+            first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
+            folder = os.sep.join((f"{first}:" if os.name == "nt" else f"{os.sep}{first}", *others))
+            if (service := find_folder_service(folder, above=False)) is not None:
+                yield folder, service
+
+
+def _find_records_root() -> str | None:
+    state = state_directory()
+    return state and f"{state}{os.sep}folders"
+
+
+def _locate_record(root: str, folder: str) -> str:
+    parts = [f"{name}+" for name in folder.replace(":", "").split(os.sep) if name]
+    return os.sep.join((root, *parts, _RECORD_FILE))

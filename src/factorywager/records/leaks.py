@@ -1,0 +1,476 @@
+"""Records of leaked and revoked values, identified by their fingerprints.
+
+A leak concerns one value of a secret. It is *open* while the secret still has that value, and is closed by replacing
+the value. Scans then search for the old value until it is *revoked*, either by FactoryWager or as reported by the user.
+The records are kept in an encrypted vault whose key is in the store, and contain no values.
+
+The record of a protected value also has the fingerprint of its stored form, so it can be compared without a prompt.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+
+from ..errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
+from ..flow import Flow, Work
+from ..model import Info, Ref, Secret
+from ..model.home import default_home
+from ..model.secret import is_protected
+from ..model.stored_format import StoredFormat
+from ..stores.store import Options, Terms
+from ..stores.vault.wire import Mode
+from .fingerprints import Fingerprints
+from .vaults import KeyStore, explain_vault_errors, find_record_directory, make_record_directory, open_record_vault
+
+if TYPE_CHECKING:
+    from ..middleware import BaseOperations
+    from ..stores.vault.store import VaultStore
+
+RECORD_KIND: Final = "leaks"
+FORMAT: Final = StoredFormat("a leak record", 1)
+
+REVOKED: Final = "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
+REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
+_KEY: Final = Ref(REVOKED, "key")  # of these fingerprints
+_CHECKLIST: Final = Ref("incident", "checklist")  # see addons/rotation/checklist.py
+_FIELDS: Final = ("where", "found", "key", "value", "stored", "protection", "set", "revoked")  # of one leak
+_MAX_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
+
+T = TypeVar("T")
+
+
+class Leak(NamedTuple):
+    """A value that others may have seen.
+
+    Attributes:
+        where: the place, or the source of the report.
+        found: aware, UTC.
+        is_open: whether the entry still has it.
+        changed: when the entry was last changed; ``None`` if the store keeps no date, or the entry is gone.
+        is_revoked: whether it is no longer valid anywhere.
+        fingerprint: of the value, and the key of it.
+    """
+
+    ref: Ref
+    where: str
+    found: datetime
+    is_open: bool
+    changed: datetime | None
+    is_revoked: bool = False
+    fingerprint: tuple[str, str] = ("", "")
+
+    def matches(self, value: Secret) -> bool:
+        """Whether it is about this value."""
+        return _matches(self.fingerprint, value)
+
+
+class LeakRecords(NamedTuple):
+    """A store's records of leaked and revoked values.
+
+    Attributes:
+        leaks: by entry, the latest of each first.
+        fingerprints: make the names in ``revoked``.
+        revoked: the fingerprints of revoked values.
+    """
+
+    leaks: Sequence[Leak] = ()
+    fingerprints: Fingerprints | None = None
+    revoked: frozenset[str] = frozenset()
+
+    def is_revoked(self, value: Secret) -> bool:
+        """Whether a value is known to be revoked."""
+        return self.fingerprints is not None and self.fingerprints.of_value(value) in self.revoked
+
+
+def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int) -> Flow[None]:
+    """Record that others may have seen the present values of these entries, and where.
+
+    An existing record of such a value stays as it is.
+
+    Args:
+        now: seconds since 1970.
+
+    .. versionadded:: 1.4
+    """
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        yield from _ensure_vault(vault, terms)
+        dates = yield from _read_modified_times(operations, {ref.service for ref in found})
+        for ref, where in found.items():
+            stored = yield from operations.stored().get(ref)
+            if stored is None:
+                continue
+            value = yield from _try_decrypt(operations, ref, stored)
+            record = yield from vault.get(_record_ref(ref), terms)
+            before = [] if record is None else list(_iter_leaks(_parse_record(record)))
+            if before and (_matches(_fingerprint(before[0]), value) or _matches_stored(before[0], stored)):
+                if is_protected(stored) and not is_protected(value):  # both forms are known now
+                    fields = before[0] | _fingerprint_value(Fingerprints(Secret(before[0]["key"])), value, stored)
+                    yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
+                continue
+            older = [each for each in before if "revoked" not in each and not _matches(_fingerprint(each), value)]
+            fingerprints = Fingerprints()
+            fields = {
+                "format": FORMAT.number,
+                "where": where,
+                "found": now,
+                "key": fingerprints.key().reveal(),
+                **_fingerprint_value(fingerprints, value, stored),
+                "set": dates.get(ref),
+                "before": [_strip_history(each) for each in older],
+            }
+            yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
+
+    return _with_records(operations, write)
+
+
+def list_leaks(operations: BaseOperations) -> Flow[list[Leak]]:
+    """List the leaks by secret, newest first, except those that were already revoked when a later one was recorded.
+
+    The entries' values are read, to see whether they are new; nothing is written.
+
+    .. versionadded:: 1.4
+    """
+    return list((yield from read_leak_records(operations)).leaks)
+
+
+def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) -> Flow[list[Leak]]:
+    """Like `list_leaks`, but without reading values: a secret that was written again counts as replaced.
+
+    Args:
+        infos: the entries that there are.
+
+    .. versionadded:: 1.4
+    """
+    try:
+        default_home()
+    except UnavailableError:
+        return []
+    entries = {Ref(info.service, info.name): info.modified for info in infos}
+
+    def read(vault: VaultStore) -> Flow[list[Leak]]:
+        found = []
+        for ref, fields in (yield from _read_leak_entries(vault, operations.terms())):
+            modified = entries.get(ref)
+            for at, each in enumerate(_iter_leaks(fields)):
+                moment = datetime.fromtimestamp(each["found"], UTC)
+                then = each.get("set")  # earlier versions did not write it
+                is_same = modified is None or (modified <= moment if then is None else modified.timestamp() == then)
+                is_open = ref in entries and at == 0 and is_same
+                date = None if is_open else modified
+                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, _fingerprint(each)))
+        return found
+
+    return (yield from _with_records(operations, read))
+
+
+def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
+    """Read all leak and revocation records. See `list_leaks`.
+
+    .. versionadded:: 1.4
+    """
+    try:
+        default_home()
+    except UnavailableError:  # without a home there are no records
+        return LeakRecords()
+
+    def read(vault: VaultStore) -> Flow[LeakRecords]:
+        terms = operations.terms()
+        found: list[Leak] = []
+        for ref, fields in (yield from _read_leak_entries(vault, terms)):
+            now = yield from operations.stored().get_readable(ref.service, [ref.name])
+            changed = None
+            for at, each in enumerate(_iter_leaks(fields)):
+                mark = _fingerprint(each)
+                is_open = ref.name in now.unreadable or (
+                    ref.name in now and (yield from _is_current(operations, ref, now[ref.name], each, is_latest=not at))
+                )
+                if not is_open and changed is None:
+                    infos = yield from operations.list(ref.service)
+                    changed = next((info.modified for info in infos if info.name == ref.name), None)
+                moment = datetime.fromtimestamp(each["found"], UTC)
+                date = None if is_open else changed
+                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, mark))
+            for value in now.values():
+                value.wipe()
+        key = yield from vault.get(_KEY, terms)
+        revoked = yield from _read_revocations(vault, terms)
+        return LeakRecords(found, None if key is None else Fingerprints(key), frozenset(revoked))
+
+    return (yield from _with_records(operations, read))
+
+
+def record_revocation(
+    operations: BaseOperations, ref: Ref, values: Iterable[Secret], now: int, lost: Collection[Leak] = ()
+) -> Flow[None]:
+    """Record that values of an entry are revoked.
+
+    Args:
+        now: seconds since 1970.
+        lost: leaks of values that the store does not keep.
+
+    .. versionadded:: 1.4
+    """
+    values = list(values)
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        yield from _ensure_vault(vault, terms)
+        key = yield from vault.get(_KEY, terms)
+        fingerprints = Fingerprints(key)
+        if key is None:
+            yield from vault.set(_KEY, fingerprints.key(), terms, Options())
+        fields = json.dumps({"format": REVOKED_FORMAT.number, "entry": ref, "at": now})
+        names = [fingerprints.of_value(value) for value in values]
+        yield from vault.set_many(REVOKED, {name: Secret(fields) for name in names}, terms, Options())
+        others = yield from _read_revocations(vault, terms)
+        own = sorted((fields["at"], name) for name, fields in others.items() if Ref(*fields["entry"]) == ref)
+        yield from vault.delete_many(REVOKED, [name for _, name in own[:-_MAX_REVOKED]], terms)
+
+        def change(fields: dict[str, Any]) -> None:
+            mark = _fingerprint(fields)
+            if any(_matches(mark, value) for value in values) or mark in [leak.fingerprint for leak in lost]:
+                fields["revoked"] = now
+
+        yield from _update_leaks(vault, ref, change, terms)
+
+    return _with_records(operations, write)
+
+
+def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
+    """Remove the records of the latest `record_revocation` of an entry; returns the number of its values.
+
+    .. versionadded:: 1.4
+    """
+
+    def write(vault: VaultStore) -> Flow[int]:
+        terms = operations.terms()
+        revoked = yield from _read_revocations(vault, terms)
+        own = {name: fields["at"] for name, fields in revoked.items() if Ref(*fields["entry"]) == ref}
+        record = yield from vault.get(_record_ref(ref), terms)
+        leaked = [
+            each["revoked"]
+            for each in (() if record is None else _iter_leaks(_parse_record(record)))
+            if "revoked" in each
+        ]
+        latest = max([*own.values(), *leaked], default=None)
+        if latest is None:
+            return 0
+        names = [name for name, at in own.items() if at == latest]
+        yield from vault.delete_many(REVOKED, names, terms)
+
+        def change(fields: dict[str, Any]) -> None:
+            if fields.get("revoked") == latest:
+                del fields["revoked"]
+
+        yield from _update_leaks(vault, ref, change, terms)
+        return max(len(names), leaked.count(latest))
+
+    return _with_records(operations, write)
+
+
+def clear_revocation(operations: BaseOperations, ref: Ref) -> Flow[None]:
+    """Forget that the present value of an entry was revoked: it is valid again.
+
+    .. versionadded:: 1.4
+    """
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        key = yield from vault.get(_KEY, terms)
+        value = None if key is None else (yield from operations.get(ref))
+        if value is not None:
+            yield from vault.delete_many(REVOKED, [Fingerprints(key).of_value(value)], terms)
+            value.wipe()
+
+    return _with_records(operations, write)
+
+
+def move(operations: BaseOperations, ref: Ref, there: BaseOperations, copy: Ref) -> Flow[None]:
+    """Move the records of an entry's leaks to the entry that has its values now.
+
+    .. versionadded:: 1.4
+    """
+    terms = operations.terms()
+    record = yield from _with_records(operations, lambda vault: vault.get(_record_ref(ref), terms))
+    if record is None:
+        return
+
+    fields = _parse_record(record)
+
+    def write(vault: VaultStore) -> Flow[None]:
+        yield from _ensure_vault(vault, terms)
+        own = yield from vault.get(_record_ref(copy), terms)
+        merged = fields if own is None else _parse_record(own)
+        there = [(each["where"], each["found"]) for each in _iter_leaks(merged)]
+        more = [_strip_history(each) for each in _iter_leaks(fields) if (each["where"], each["found"]) not in there]
+        merged["before"] = [*merged.get("before", ()), *more]
+        yield from vault.set(_record_ref(copy), Secret(json.dumps(merged)), terms, Options())
+
+    yield from _with_records(there, write)
+    yield from _with_records(operations, lambda vault: vault.delete_many(RECORD_KIND, [_record_ref(ref).name], terms))
+
+
+def forget(operations: BaseOperations, ref: Ref) -> Flow[None]:
+    """Remove the records of an entry."""
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        yield from vault.delete_many(RECORD_KIND, [_record_ref(ref).name], terms)
+        revoked = yield from _read_revocations(vault, terms)
+        names = [name for name, fields in revoked.items() if Ref(*fields["entry"]) == ref]
+        yield from vault.delete_many(REVOKED, names, terms)
+
+    return _with_records(operations, write)
+
+
+def read_checklist(operations: BaseOperations) -> Flow[Secret | None]:
+    """Return the record of `rotate --leaked --all`, if there is one."""
+    return _with_records(operations, lambda vault: vault.get(_CHECKLIST, operations.terms()))
+
+
+def write_checklist(operations: BaseOperations, record: Secret) -> Flow[None]:
+    """Replace the record of `rotate --leaked --all`."""
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        yield from _ensure_vault(vault, terms)
+        yield from vault.set(_CHECKLIST, record, terms, Options())
+
+    return _with_records(operations, write)
+
+
+def _with_records(operations: BaseOperations, act: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
+    """Do something with the records of the store in use."""
+    yield from operations.serving(operations.terms())  # which gives the store its name
+    keeper = KeyStore(operations)
+    vault = open_record_vault((yield from find_record_directory(RECORD_KIND, keeper, operations.terms())), keeper)
+    try:
+        with explain_vault_errors("the leak records", vault.home, "you lose the list of leaked secrets"):
+            return (yield from act(vault))
+    finally:
+        vault.close()
+
+
+def _read_modified_times(operations: BaseOperations, services: Iterable[str]) -> Flow[dict[Ref, float | None]]:
+    """When each entry of these services was last changed, in seconds since 1970."""
+    found = {}
+    for service in services:
+        try:
+            infos = yield from operations.list(service)
+        except ArgumentValueError:  # the store lists nothing
+            continue
+        for info in infos:
+            found[Ref(service, info.name)] = None if info.modified is None else info.modified.timestamp()
+    return found
+
+
+def _ensure_vault(vault: VaultStore, terms: Terms) -> Flow[None]:
+    yield Work(lambda: make_record_directory(vault.home), terms.deadline)
+    yield from vault.admin.ensure(Mode.SEALED, terms)
+
+
+def _read_leak_entries(vault: VaultStore, terms: Terms) -> Flow[list[tuple[Ref, dict[str, Any]]]]:
+    """Every record of leaks, with its entry."""
+    names = [info.name for info in (yield from vault.list(RECORD_KIND, terms))]
+    held = yield from vault.get_many(RECORD_KIND, names, terms)
+    return [(Ref(*json.loads(name)), _parse_record(record)) for name, record in sorted(held.items())]
+
+
+def _read_revocations(vault: VaultStore, terms: Terms) -> Flow[dict[str, dict[str, Any]]]:
+    """The records of revoked values, by fingerprint."""
+    names = [info.name for info in (yield from vault.list(REVOKED, terms)) if info.name != _KEY.name]
+    held = yield from vault.get_many(REVOKED, names, terms)
+    return {name: _parse_record(record, REVOKED_FORMAT) for name, record in held.items()}
+
+
+def _update_leaks(vault: VaultStore, ref: Ref, change: Callable[[dict[str, Any]], None], terms: Terms) -> Flow[None]:
+    """Change the records of each leak of an entry, if there are any."""
+    record = yield from vault.get(_record_ref(ref), terms)
+    if record is None:
+        return
+    fields = _parse_record(record)
+    for each in _iter_leaks(fields):
+        change(each)
+    yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
+
+
+def _parse_record(record: Secret, form: StoredFormat = FORMAT) -> dict[str, Any]:
+    """The contents of a record.
+
+    Raises:
+        UnavailableError: a later version wrote it.
+    """
+    fields: dict[str, Any] = json.loads(record.reveal())
+    form.check_version(fields.get("format"))
+    return fields
+
+
+def _iter_leaks(fields: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """The leaks in a record, the latest first."""
+    yield fields
+    yield from fields.get("before", ())
+
+
+def _strip_history(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """One leak of a record, without the others."""
+    return {name: fields[name] for name in _FIELDS if name in fields}
+
+
+def _fingerprint(fields: Mapping[str, Any]) -> tuple[str, str]:
+    return str(fields["key"]), str(fields["value"])
+
+
+def _matches(fingerprint: tuple[str, str], value: Secret) -> bool:
+    return Fingerprints(Secret(fingerprint[0])).of_value(value) == fingerprint[1]
+
+
+def _try_decrypt(operations: BaseOperations, ref: Ref, stored: Secret) -> Flow[Secret]:
+    """Return the value, or its stored form if decrypting would need a prompt."""
+    try:
+        return (yield from operations.unprompted().decrypt(ref, stored))
+    except (LockedError, CorruptError):
+        return stored
+
+
+def _fingerprint_value(fingerprints: Fingerprints, value: Secret, stored: Secret) -> dict[str, str | None]:
+    marks: dict[str, str | None] = {"value": fingerprints.of_value(value)}
+    if is_protected(stored):
+        marks |= {"stored": fingerprints.of_value(stored), "protection": _find_key_id(stored)}
+    return marks
+
+
+def _matches_stored(fields: Mapping[str, Any], stored: Secret) -> bool:
+    return "stored" in fields and _matches((fields["key"], fields["stored"]), stored)
+
+
+def _is_current(
+    operations: BaseOperations, ref: Ref, stored: Secret, fields: Mapping[str, Any], *, is_latest: bool
+) -> Flow[bool]:
+    """Return whether an entry still has a leaked value. If only a prompt could tell, assume that it does."""
+    if _matches_stored(fields, stored):
+        return True
+    value = yield from _try_decrypt(operations, ref, stored)
+    if not is_protected(value) and fields["value"] != fields.get("stored"):
+        is_same = _matches(_fingerprint(fields), value)
+        value.wipe()
+        return is_same
+    is_replaced = is_protected(stored) and fields.get("protection", "") == _find_key_id(stored)
+    return is_latest and not is_replaced and "revoked" not in fields
+
+
+def _find_key_id(stored: Secret) -> str | None:
+    from ..middleware.protection.envelope import Envelope
+
+    try:
+        return Envelope.parse(stored).key_id
+    except CorruptError:
+        return None
+
+
+def _record_ref(ref: Ref) -> Ref:
+    return Ref(RECORD_KIND, json.dumps(ref))

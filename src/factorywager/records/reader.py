@@ -1,0 +1,407 @@
+"""`JournalReader`: read the encrypted vault that holds the data for resuming and undoing runs.
+
+Each `JournalKind` has one vault per store, in ``KIND/STORE`` below the main vault's directory. Its key is kept in that
+store, so only users who can read the secrets can resume and undo. The vault holds the journals, the values saved with
+them (original files, previous versions), and the key of their fingerprints, so that none of these can be lost without
+the others. None of it appears among the user's secrets.
+
+The names inside the vault are a stored format too. The record ``format`` holds its version, and is absent for version
+1. Every later format keeps that record's name and service, so that this release always notices a newer one.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
+
+from ..errors import CorruptError
+from ..flow import Flow, Work
+from ..model import Ref, Secret
+from ..model.home import records_home
+from ..model.partial_values import PartialValues
+from ..model.secret import is_protected
+from ..model.stored_format import StoredFormat
+from ..stores.vault.translate import FAILURES
+from ..system.files import lock
+from .fingerprints import Fingerprints
+from .journal import HOME_NAME, Codec, HomeRelocation, Item, Journal, decode_item, decode_journal
+from .vaults import (
+    KeyStore,
+    check_record_directory,
+    explain_vault_errors,
+    find_record_directory,
+    make_record_directory,
+    open_record_vault,
+)
+
+if TYPE_CHECKING:
+    from ..middleware import BaseOperations
+    from ..model import Info
+    from ..stores.store import Store, Terms
+    from ..stores.vault.store import VaultStore
+    from ..system.files.lock import FileLock
+    from .writer import JournalWriter
+
+FORMAT: Final = StoredFormat("the records of earlier runs", 1)
+
+SERVICE: Final = "ledger"  # of everything in the records' vault
+KEY: Final = Ref(SERVICE, "fingerprint-key")
+PREVIOUS_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
+
+PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
+
+_FORMAT: Final = Ref(SERVICE, "format")
+_JOURNAL: Final = "journal/"
+_HOME: Final = f"/kept/{HOME_NAME}"
+
+
+class LegacyRecords(Protocol):
+    """Presents journals in a legacy layout as if they had the current one."""
+
+    def list(self, service: str, terms: Terms) -> Flow[list[Info]]: ...
+
+    def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]: ...
+
+    def get_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[dict[str, Secret]]: ...
+
+    def convert(self, terms: Terms) -> Flow[None]:
+        """Give them this form, as one change; only the holder of the ledger may call it."""
+        ...
+
+
+class LegacyJournalKind(NamedTuple):
+    """The legacy layout of a `JournalKind` that predates this module.
+
+    Attributes:
+        service: the service under which the legacy records are stored.
+        open: imports and returns the reader.
+    """
+
+    service: str
+    open: Callable[[VaultStore], LegacyRecords]
+
+
+class JournalKind(NamedTuple, Generic[Item]):
+    """A kind of run that has its own journals, such as migrations.
+
+    Attributes:
+        name: a plural noun, for the directory and for messages: ``migrations``.
+        one: its singular, for messages: ``migration``.
+        codec: how its items are serialized.
+        earlier: its legacy layout, or ``None`` if it never had one.
+        moved: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
+    """
+
+    name: str
+    one: str
+    codec: Codec[Item]
+    earlier: LegacyJournalKind | None = None
+    moved: Callable[[Item, HomeRelocation], Item] | None = None
+
+
+class JournalReader(Generic[Item]):
+    """Reads the journals of one kind for one store. `JournalWriter` writes them, under the lock.
+
+    Args:
+        store: the store that the runs work on; it keeps the key that opens the records.
+        terms: returns the conditions of an operation that begins now.
+        operations: on that store; they encrypt and decrypt what is kept about protected entries.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        kind: JournalKind[Item],
+        terms: Callable[[], Terms],
+        operations: BaseOperations | None = None,
+    ) -> None:
+        self.operations = operations
+        self.kind = kind
+        self.terms = terms
+        self.directory = records_home(kind.name, store.name)
+        self.vault = open_record_vault(self.directory, store)
+        self._store = store
+        self._is_located = False
+        self._read: VaultStore | LegacyRecords = self.vault
+
+    @classmethod
+    def of(cls, operations: BaseOperations, kind: JournalKind[Item]) -> JournalReader[Item]:
+        """The records of a room's runs on the store of these operations, which also keeps their key."""
+        return cls(KeyStore(operations), kind, operations.terms, operations)
+
+    def locate(self) -> Flow[None]:
+        """Find the directory of this store's journals. The methods that are used first call this themselves."""
+        if not self._is_located:
+            with self._explain_errors():
+                directory = yield from find_record_directory(self.kind.name, self._store, self.terms())
+            if directory != self.directory:
+                self.directory = directory
+                self.vault = open_record_vault(directory, self._store)
+            with self._explain_errors():
+                legacy = yield from self._open_legacy()
+            self._read = legacy or self.vault
+            self._is_located = True
+
+    def journals(self) -> Flow[list[Journal[Item]]]:
+        """All journals, the earliest first; none if there are no records yet.
+
+        Raises:
+            NotFoundError, AuthenticationError, CorruptError: the records cannot be opened.
+        """
+        yield from self.locate()
+        with self._explain_errors():
+            infos = yield from self._read.list(SERVICE, self.terms())
+        return (yield from self.read_journals(info.name for info in infos))
+
+    def list_names(self, identity: str) -> Flow[list[str]]:
+        """The names of one run's records, for the holder of the ledger."""
+        prefix = f"{identity}/"
+        none: Sequence[str] = ()
+        names = yield from self.vault.access.read(
+            lambda entries: entries.list_names(SERVICE, prefix), self.terms(), none
+        )
+        return [*names, _JOURNAL + identity]
+
+    def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
+        """The journals among these records, the earliest first."""
+        names = [name for name in names if name.startswith(_JOURNAL) or _is_journal_part(name)]
+        with self._explain_errors():
+            # without one, a run would seem to have come less far, or never to have been
+            held = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
+        FORMAT.check_version_record(held.pop(_FORMAT.name, None))
+        raw = {name: _bytes(value) for name, value in held.items() if not name.endswith(_HOME)}
+        found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(_JOURNAL)]
+        found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda one: one.identity)]
+        if (moved := self.kind.moved) is None:
+            return found
+        homes = {name: value for name, value in held.items() if name.endswith(_HOME)}  # those that can be read
+        ways = [HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found]
+        return [
+            journal._replace(items=tuple(moved(item, way) for item in journal.items))
+            for journal, way in zip(found, ways, strict=True)
+        ]
+
+    def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
+        """The value that `JournalWriter.begin` or `JournalWriter.save_value` kept with a run under this name.
+
+        Raises:
+            LockedError: the run is about a protected entry, and nobody can be asked to unlock it.
+        """
+        with self._explain_errors():
+            value = yield from self._read.get(Ref(SERVICE, saved_value_name(journal, name)), self.terms())
+        return None if value is None else (yield from self._decrypt(journal, name, value))
+
+    def read_protected(self, journal: Journal[Item]) -> Flow[dict[str, Ref]]:
+        """Return the ``protected`` argument of `JournalWriter.begin`; it is empty for most runs."""
+        value = yield from self.read_saved(journal, PROTECTED_NAME)
+        return {} if value is None else {name: Ref(*ref) for name, ref in json.loads(value.reveal()).items()}
+
+    def unlock(self, journal: Journal[Item]) -> Flow[set[Ref]]:
+        """Prompt now, before anything is changed, if the run is about protected entries; returns those."""
+        protected = yield from self.read_protected(journal)
+        for value in (yield from self.read_saved_many(journal, list(protected))).values():
+            value.wipe()
+        return set(protected.values())
+
+    def read_relocation(self, journal: Journal[Item]) -> Flow[HomeRelocation]:
+        """A function that finds the files whose paths a run has kept."""
+        try:
+            return HomeRelocation.from_saved_home((yield from self.read_saved(journal, HOME_NAME)))
+        except CorruptError:
+            return HomeRelocation.from_saved_home(None)  # as `journals` has it
+
+    def read_saved_many(self, journal: Journal[Item], names: Sequence[str]) -> Flow[dict[str, Secret]]:
+        """The values of several names, as `read_saved` returns them; those that were not kept are left out."""
+        own = {saved_value_name(journal, name): name for name in names}
+        with self._explain_errors():
+            found = _require_readable((yield from self._read.get_many(SERVICE, list(own), self.terms())))
+        values = {}
+        for name, value in found.items():
+            values[own[name]] = yield from self._decrypt(journal, own[name], value)
+        return values
+
+    def read_all_saved(self, journal: Journal[Item]) -> Flow[dict[str, bytes]]:
+        """Everything that was kept with a run, by name; what is encrypted stays so."""
+        own = saved_value_name(journal, "")
+        with self._explain_errors():
+            names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
+            names = [name for name in names if name.startswith(own)]
+            found = _require_readable((yield from self._read.get_many(SERVICE, names, self.terms())))
+        return {name.removeprefix(own): _bytes(value) for name, value in found.items()}
+
+    def fingerprints(self) -> Flow[Fingerprints | None]:
+        """Fingerprints under the records' key; ``None`` if there are no records yet.  Writes nothing.
+
+        Raises:
+            NotFoundError, AuthenticationError, CorruptError: the records cannot be opened.
+        """
+        yield from self.locate()
+        with self._explain_errors():
+            infos = yield from self._read.list(SERVICE, self.terms())
+            legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_KEY.name)]
+            held = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *legacy], self.terms())
+        FORMAT.check_version_record(held.get(_FORMAT.name))
+        key = held.get(KEY.name)
+        return None if key is None else Fingerprints(key, *(held[name] for name in legacy if name in held))
+
+    def check_writable(self) -> Flow[None]:
+        """For a dry run: raise the errors that `open_writer` would, where possible, without creating anything.
+
+        Raises:
+            AccessDeniedError, PlatformError: the records cannot be written.
+        """
+        yield from self.locate()
+        yield Work(lambda: check_record_directory(self.directory), self.terms().deadline)
+
+    def open_writer(self) -> Flow[JournalWriter[Item]]:
+        """Take the lock and return the writer, which holds it until it is closed.
+
+        Raises:
+            DeadlineError: another process holds the lock and did not end.
+        """
+        from .writer import JournalWriter
+
+        yield from self.locate()
+        terms = self.terms()
+        held = yield from lock_records(
+            self.directory,
+            terms,
+            busy=f"another {self.kind.one} did not finish",
+            hint="wait for it to finish, or increase the timeout (timeout=)",
+        )
+        try:
+            with self._explain_errors():
+                legacy = yield from self._open_legacy()
+                if legacy is not None:
+                    yield from legacy.convert(self.terms())
+            self._read = self.vault
+            fingerprints = yield from self.fingerprints()
+        except BaseException:
+            held.close()
+            raise
+        return JournalWriter(self, held, fingerprints)
+
+    def close(self) -> None:
+        """Close the records' vault; it opens again when it is next used."""
+        self.vault.close()
+
+    def _decrypt(self, journal: Journal[Item], name: str, value: Secret) -> Flow[Secret]:
+        if not is_protected(value) or not (protected := (yield from self.read_protected(journal))):
+            return value
+        assert self.operations is not None
+        self.operations.unlocker.announced += protected.values()
+        return (yield from self.operations.decrypt(get_owner(protected, name), value))
+
+    def _open_legacy(self) -> Flow[LegacyRecords | None]:
+        """The reader and converter of runs from before this module; ``None`` if there are none."""
+        if self.kind.earlier is None:
+            return None
+        infos = yield from self.vault.list(self.kind.earlier.service, self.terms())
+        if not any(info.name.startswith(_JOURNAL) for info in infos):
+            return None
+        return self.kind.earlier.open(self.vault)
+
+    def _apply_updates(self, journal: Journal[Item], raw: Mapping[str, bytes]) -> Journal[Item]:
+        """The journal with its items as `JournalWriter.update_item` last wrote them."""
+        items = [
+            decode_item(raw[name], self.kind.codec) if (name := item_name(journal, number)) in raw else item
+            for number, item in enumerate(journal.items)
+        ]
+        return journal._replace(items=tuple(items))
+
+    def _explain_errors(self) -> AbstractContextManager[None]:
+        return explain_vault_errors(
+            f"the records of earlier {self.kind.name}", self.directory, "they can no longer be undone"
+        )
+
+
+def open_persistent_journals(operations: BaseOperations, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
+    """Return the journal reader for a store, which must be persistent so that later processes find the journals.
+
+    Raises:
+        ArgumentValueError: the store's entries end with this process.
+    """
+    from ..errors import ArgumentValueError
+    from ..stores.abilities import Lasting
+
+    store = yield from operations.serving(operations.terms())
+    if not (isinstance(store, Lasting) and store.lasting):
+        raise ArgumentValueError(
+            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the {kind.one}",
+            hint="choose a different store with FACTORYWAGER_STORE",
+        )
+    records = JournalReader.of(operations, kind)
+    yield from records.locate()
+    return records
+
+
+def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
+    """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
+    belong to the first.
+    """
+    return protected.get(name) or next(iter(protected.values()))
+
+
+def journal_name(journal: Journal[Any]) -> str:
+    """The name of a journal's own record."""
+    return _JOURNAL + journal.identity
+
+
+def item_name(journal: Journal[Any], number: int) -> str:
+    """The name of the record of an item that has advanced."""
+    return f"{journal.identity}/item/{number}"
+
+
+def saved_value_name(journal: Journal[Any], name: str) -> str:
+    """The name of the record of something that is kept with a journal."""
+    return f"{journal.identity}/kept/{name}"
+
+
+def is_saved_value(name: str) -> bool:
+    """Whether a record's name is one of `saved_value_name`."""
+    return name.partition("/")[2].startswith("kept/")
+
+
+def is_item(name: str) -> bool:
+    """Whether a record's name is one of `item_name`."""
+    return name.partition("/")[2].startswith("item/")
+
+
+def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[FileLock]:
+    """The lock of records, whose directory is made if need be: only its holder may write them.
+
+    Args:
+        busy: the error's message if another process has it for too long.
+
+    Raises:
+        DeadlineError: it has.
+    """
+    yield Work(lambda: make_record_directory(directory), terms.deadline)
+    return (
+        yield from lock.acquire(f"{directory}{os.sep}lock", terms.deadline, busy=busy, hint=hint, failures=FAILURES)
+    )
+
+
+def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
+    """
+    Raises:
+        CorruptError: one of them cannot be read; a missing path of the home directory does not matter.
+    """
+    for name, error in PartialValues.of(found).unreadable.items():
+        if not name.endswith(_HOME):
+            raise error
+    return found
+
+
+def _is_journal_part(name: str) -> bool:
+    return is_item(name) or name.endswith(_HOME)
+
+
+def _bytes(value: Secret) -> bytes:
+    with value.lease() as view:
+        return bytes(view)

@@ -1,0 +1,218 @@
+"""Encrypted vaults for internal records, one for each kind of record and store.
+
+A vault's key is kept in the store that the records describe, so only users who can read its secrets can open them.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from ..errors import AuthenticationError, CorruptError, NotFoundError, StoreError
+from ..flow import Flow, Work
+from ..model import Ref, Secret
+from ..model.home import default_home, records_home
+from ..model.ref import VAULT
+from ..model.settings import Settings
+from ..stores.provider import is_user_store
+from ..stores.vault.access import ReopenNeeded
+from ..stores.vault.home import CurrentHeader, VaultDirectory
+from ..stores.vault.store import VaultStore
+from ..stores.vault.translate import FAILURES
+from ..stores.vault.wire import Mode
+from ..system.files.private import check_can_make_directory, make_directory
+
+if TYPE_CHECKING:
+    from ..middleware import BaseOperations
+    from ..stores.store import Options, Store, Terms
+    from ..stores.vault.entries import VaultEntries
+
+T = TypeVar("T")
+
+
+def open_record_vault(directory: str, store: Store) -> VaultStore:
+    """Open a record vault whose key is in ``store``. The user's settings for the main vault do not apply."""
+    return VaultStore(directory, os_store=store, settings=Settings({}))
+
+
+def list_record_directories() -> list[str]:
+    """List the directories of all record vaults, for local and remote stores."""
+    home = default_home()
+    kinds = [f"{home}{os.sep}{kind}" for kind in sorted(os.listdir(home))] if os.path.isdir(home) else []
+    found = [f"{kind}{os.sep}{name}" for kind in kinds if os.path.isdir(kind) for name in sorted(os.listdir(kind))]
+    return [each for each in found if has_vault(each)]
+
+
+def has_vault(directory: str) -> bool:
+    """Whether there is a vault, perhaps a damaged one without its header."""
+    names = os.listdir(directory) if os.path.isdir(directory) else []
+    return any(name == "vault.header" or (name.startswith("vault-") and name.endswith(".db")) for name in names)
+
+
+def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
+    """Find the directory that holds one kind of records for a store.
+
+    Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
+    """
+    found = first = records_home(kind, store.name)
+    number = 1
+    while not is_user_store(store.name):
+        home = VaultDirectory(found)
+        in_force: CurrentHeader | None = yield Work(home.read, terms.deadline)
+        if in_force is None:
+            break
+        key = yield from store.get(Ref(VAULT, in_force.header.entry), terms)
+        if key is not None:
+            key.wipe()
+            break
+        if (yield Work(home.identity, terms.deadline)) != in_force.identity:
+            continue  # another process has just given it a new key
+        number += 1
+        found = f"{first}-{number}"
+    return found
+
+
+def make_record_directory(directory: str) -> None:
+    """Make the directory of such a vault, and those above it, unless they are there.
+
+    Raises:
+        StoreError: it cannot be made.
+    """
+    for path in _list_levels(directory):
+        make_directory(path, FAILURES)
+
+
+def check_record_directory(directory: str) -> None:
+    """For a dry run: check that the directory could be created and written, without creating anything."""
+    for path in _list_levels(directory):
+        check_can_make_directory(path, FAILURES)
+
+
+def _list_levels(directory: str) -> tuple[str, str, str]:
+    """Return the three directory levels, outermost first. Each must be private, even if it already exists."""
+    kind = os.path.dirname(directory)
+    return os.path.dirname(kind), kind, directory
+
+
+class RecordVault:
+    """An encrypted vault for internal records, created on the first write.
+
+    Args:
+        store: see `open_record_vault`.
+        what, loss: see `explain_vault_errors`.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(self, directory: str, store: Store, what: str, loss: str) -> None:
+        self._directory = directory
+        self._vault = open_record_vault(directory, store)
+        self._explain_errors = partial(explain_vault_errors, what, directory, loss)
+
+    def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
+        """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
+        with self._explain_errors():
+            return (yield from self._vault.access.read(action, terms, absent))
+
+    def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
+        """Do ``action`` as one change."""
+        with self._explain_errors():
+            try:
+                yield from self._vault.access.write(action, terms)
+            except ReopenNeeded:
+                yield Work(lambda: make_record_directory(self._directory), terms.deadline)
+                yield from self._vault.admin.ensure(Mode.SEALED, terms)
+                yield from self._vault.access.write(action, terms)
+
+    def rekey(self, terms: Terms) -> Flow[None]:
+        """Give the vault a new key, if there is a vault; older copies of its file open only with the store's own."""
+        try:
+            yield from self._vault.admin.rekey(None, terms)
+        except NotFoundError:
+            return
+
+    def close(self) -> None:
+        """Close the vault; it opens again when it is next used."""
+        self._vault.close()
+
+
+@contextmanager
+def explain_vault_errors(what: str, directory: str, loss: str) -> Iterator[None]:
+    """Add context to a record vault's errors, because the user did not create that vault and will not know it.
+
+    Args:
+        what: what is in it, a plural: ``the records of earlier migrations``.
+        loss: what is lost with it, as the end of a sentence.
+    """
+    try:
+        yield
+    except (NotFoundError, AuthenticationError, CorruptError) as error:
+        raise type(error)(
+            f"cannot open {what}: {error.message}",
+            hint=f"run `fw vault repair` to recover what is readable; if you delete {directory} instead, {loss}",
+            store=error.store,
+        ) from None
+
+
+def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
+    """Rekey all record vaults whose keys are in ``store``, a vault that has just been rekeyed.
+
+    The old key of that vault and a copy of it open its entries, and so the keys of the records: without new ones, also
+    what is written down after the rekey.
+
+    Raises:
+        StoreError: some could not be rekeyed; the message names them.
+
+    .. versionadded:: 1.4
+    """
+    for directory in list_record_directories():
+        vault = open_record_vault(directory, store)
+        try:
+            yield from vault.admin.rekey(None, terms)
+        except NotFoundError:  # no records, or none that a key in this store opens
+            continue
+        except StoreError as error:
+            raise type(error)(
+                f"the vault was rekeyed, but the records in {directory} still use the old key: {error.message}",
+                hint=error.hint,
+                store=error.store,
+            ) from None
+        finally:
+            vault.close()
+
+
+class KeyStore:
+    """Adapts `BaseOperations` to the `Store` interface, so that record vaults can keep their keys there.
+
+    Reads and writes pass the chain, as this program's own operations, under the deadline of ``operations`` instead of
+    the terms they are given.
+
+    Args:
+        operations: on the store that keeps the keys.
+
+    .. versionadded:: 1.4
+    """
+
+    def __init__(self, operations: BaseOperations) -> None:
+        self._operations = operations.internally("the key of a sealed vault")
+
+    @property
+    def name(self) -> str:
+        return self._operations.name
+
+    def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
+        return self._operations.get(ref)
+
+    def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
+        with value.bytes as view:
+            copy = Secret(view)  # `BaseOperations.set` wipes what it stores
+        return self._operations.set(ref, copy, options)
+
+    def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
+        return self._operations.delete(ref)
+
+    def close(self) -> None:
+        """Do nothing: the store belongs to the code that opened it."""

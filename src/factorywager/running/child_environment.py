@@ -1,0 +1,192 @@
+"""Build the environment of a program that `run` starts, from files, references and the caller's variables."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ..errors import ArgumentValueError, BestPracticeWarning, warn
+from ..flow import Deadline, Flow
+from ..model.named_tuple import NamedTuple
+from ..model.reference import SCHEME
+from ..operations import Operations
+from .environment import build_environment, encode_name
+from .references import find_references, resolve_references
+
+if TYPE_CHECKING:
+    from .declared import DeclaredValues
+
+NPM_PREFIXES: Final = (SCHEME.encode(), b"npm_config_//")  # the prefixes of variables that npm gets for its own file
+
+
+class EnvironmentRequest(NamedTuple):
+    """The user's choice of variables.
+
+    Attributes:
+        files: .env files; a later one's variables stand above an earlier one's.
+        only: the only variables that are given; all if empty.
+        besides: variables that the program may not see.
+        inherit: whether the program gets the caller's environment.
+        given: the only variables that get the value of a reference; ``None`` for all.
+    """
+
+    files: Sequence[str] = ()
+    only: Sequence[str] = ()
+    besides: Sequence[str] = ()
+    inherit: bool = True
+    given: Collection[str] | None = None
+
+
+class ChildEnvironment(NamedTuple):
+    """The environment of the program.
+
+    Attributes:
+        environment: all variables.
+        secret: the values that are secrets, by the variables that hold them.
+        written: the variables that a file of variables holds as they are.
+        left: the variables whose references were not followed (`EnvironmentRequest.given`).
+        spellings: the names as the files and the manifest have them; see `respell_names`.
+    """
+
+    environment: dict[bytes, bytes]
+    secret: Mapping[bytes, bytes]
+    written: Mapping[bytes, bytes]
+    left: Sequence[bytes] = ()
+    spellings: Sequence[str] = ()
+
+    def __repr__(self) -> str:
+        return f"Prepared({len(self.environment)} variables, {len(self.secret)} of them secret)"
+
+
+def prepare_environment(
+    operations: Operations,
+    parent: Mapping[bytes, bytes],
+    request: EnvironmentRequest,
+    project: DeclaredValues | None = None,
+) -> Flow[ChildEnvironment]:
+    """Read the files, and replace every reference by the value it stands for.
+
+    Args:
+        project: the project's values; nothing else sets a variable that it declares.
+
+    Raises:
+        NotFoundError: a file is not there, or references lead to no entry.
+        ArgumentValueError: a name of ``only`` or ``besides`` is not one of the variables.
+        CorruptError: a file, or a reference, cannot be read, or a tool's own file wants a value that it cannot take.
+        StoreError: the store failed.
+    """
+    written = {} if project is None else dict(project.settings)
+    ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
+    spellings: list[str] = []
+    for path in request.files:
+        variables = yield from _read_env_file(path, ambient, Deadline(operations.timeout))
+        written.update(
+            {encode_name(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()}
+        )
+        spellings += variables
+    own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
+    if ignored := sorted(
+        name
+        for name in own.keys() & written.keys()
+        if ambient is parent or (own[name] != written[name] and not written[name].startswith(SCHEME.encode()))
+    ):
+        names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
+        warn(
+            f"ignoring {names} from --env-file: variables declared in factorywager.toml take precedence",
+            BestPracticeWarning,
+        )
+    written = {name: value for name, value in written.items() if name not in own}
+    outer = {name: value for name, value in parent.items() if name not in written and name not in own}
+    wanted = find_references(outer, "the environment", whole=False)
+    wanted |= find_references(written, "the env file")
+    known = () if project is None else project.known
+    hidden = _list_withheld(request, {*wanted, *written, *own, *known}, parent)
+    left = []
+    if request.given is not None:
+        admitted = {*map(encode_name, request.given)}
+        left = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
+    hidden |= {*left}
+    found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
+    if any(name.lower().startswith(NPM_PREFIXES) for name in found):
+        from .npm_credentials import reject_multiline_values
+
+        reject_multiline_values(found)
+    given = {name: value for name, value in {**written, **found}.items() if name not in hidden}
+    secret = dict(found)
+    if project is not None:
+        given.update(project.values)
+        secret.update(project.secret)
+        hidden -= project.values.keys()
+        hidden |= set(project.withheld)
+        spellings += project.spellings
+    child_variables = build_environment(parent, given, hidden, inherit=request.inherit)
+    return ChildEnvironment(
+        child_variables, secret, {name: value for name, value in given.items() if name in written}, left, spellings
+    )
+
+
+def _read_env_file(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[Mapping[str, str]]:
+    """The variables of a .env file.
+
+    Raises:
+        ArgumentValueError: it is standard input, which is the program's.
+        NotFoundError, AccessDeniedError, PlatformError, CorruptError: it cannot be read.
+    """
+    from ..formats.dotenv import read_values
+    from ..system.files.reading import STDIN, FileKind, read_user_file_flow
+
+    if path == STDIN:
+        raise ArgumentValueError(
+            "--env-file cannot read standard input, which is passed to the command",
+            hint="specify a file, or use process substitution: --env-file <(COMMAND)",
+        )
+    kind = FileKind("a .env file", 1 << 24, hint="specify a file of NAME=value lines, such as .env")
+    raw = (yield from read_user_file_flow(path, kind, deadline)).raw
+    if b"ENC[AES256_GCM," in raw:
+        _reject_encrypted(raw, path)
+    ambient = {
+        name.decode("utf-8", "surrogateescape"): value.decode("utf-8", "surrogateescape")
+        for name, value in parent.items()
+    }
+    if os.name == "nt":  # ${Path} is PATH
+        import re
+
+        asked = re.findall(r"\$\{([^}:]*)", raw.decode(errors="replace"))
+        ambient |= {name: ambient[name.upper()] for name in asked if name.upper() in ambient}
+    return read_values(raw, path, ambient)
+
+
+def _reject_encrypted(raw: bytes, path: str) -> None:
+    from ..formats.sops import detect_type
+    from ..model.shell import quote_argument
+
+    if detect_type(raw) is not None:
+        raise ArgumentValueError(
+            f"{path} is encrypted with sops, so --env-file cannot read it",
+            hint=f"run `fw import {quote_argument(path)}` once, then use `fw run` without --env-file",
+        )
+
+
+def _list_withheld(
+    request: EnvironmentRequest, given: Collection[bytes], parent: Mapping[bytes, bytes]
+) -> frozenset[bytes]:
+    """The variables that the program may not see.
+
+    Raises:
+        ArgumentValueError: a name is not one of the variables.
+    """
+    only, besides = ({*map(encode_name, names)} for names in (request.only, request.besides))
+    unknown = [*(only - {*given}), *(besides - {*given, *parent})]
+    if unknown:
+        names = ", ".join(sorted(name.decode(errors="backslashreplace") for name in unknown))
+        raise ArgumentValueError(f"unknown variable: {names}", hint=_suggest(unknown, given))
+    return frozenset((({*given} - only) if only else set()) | besides)
+
+
+def _suggest(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
+    from ..model.suggestions import suggest_name
+
+    names = [name.decode(errors="backslashreplace") for name in given]
+    near = suggest_name(unknown[0].decode(errors="backslashreplace"), names)
+    return f"did you mean {near}?" if near else None

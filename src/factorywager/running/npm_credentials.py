@@ -1,0 +1,193 @@
+"""Give npm and pnpm the credentials that `fw integrate` has moved out of their file.
+
+They are variables that are named like npm's settings, ``npm_config_//HOST/:_authToken``.  dash drops variables with
+such names, so an npm within a script would have none.  Where files can be in memory, npm gets its global file there
+instead, with the credentials in it: pnpm 9 and 10 read it too, and programs go on writing the user's own file.  pnpm
+from 11.6 on reads the variables (its ``config/reader``), and no global file.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from itertools import takewhile
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from ..addons.integrations.setup import npm
+from ..errors import AccessDeniedError, BestPracticeWarning, CorruptError, DeadlineError, PlatformError, warn
+from ..flow import Deadline, Flow
+from ..model.home import user_home
+from ..model.ref import HELPERS
+from ..model.reference import parse
+from ..system.files.exchange import read_if_exists
+from ..system.files.reading import FileKind
+from ..system.processes import Command, RunProcess, find_program
+from .child_environment import NPM_PREFIXES, ChildEnvironment
+
+if TYPE_CHECKING:
+    from ..operations import Operations
+    from ..system.supervision.files import MemoryFiles
+
+_KIND: Final = FileKind("an npm configuration file", 1 << 20)
+_SETTING: Final = b"npm_config_"
+_LOGIN: Final = b"npm_config_//"
+_GLOBAL: Final = b"npm_config_globalconfig"
+_NPM_TIMEOUT: Final = 10.0  # seconds for npm to tell where a file is
+_QUIET: Final = {"npm_config_update_notifier": "false", "npm_config_logs_max": "0"}
+
+# The commands of npm 11 and pnpm 10 that send requests to a registry, with their aliases.
+_REGISTRY_COMMANDS: Final = re.compile(
+    r"access|add|add-?user|audit|author|bugs|cache|ci|cit|clean-install(-test)?|create|ddp|dedupe|deploy|diff|dist-tags?"
+    r"|dlx|docs|doctor|env|fetch|find(-dupes)?|home|hook|ic?|import|info|inn?it|ins?|inst(al?)?|isnt(al*)?|it|link|ln"
+    r"|(install|isntall)(-clean|-test|-ci-test)?|log(in|out)|org|outdated|owner|pack|patch(-commit|-remove)?|ping"
+    r"|profile|prune|r|rm|remove|repo|s|se|search|self-update|show|sit|stage|(un)?(deprecate|pub(lish)?|star)|stars"
+    r"|team|token|trust|un|uninstall|unlink|up|update|upgrade|v|view|whoami"
+)
+_SCRIPT_COMMANDS: Final = ("run", "run-script", "start", "stop", "restart", "test", "t", "exec", "x")
+
+
+def list_npm_references(parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+    """The variables that npm's environment needs, each with a reference."""
+    environment = {os.fsdecode(name): os.fsdecode(value) for name, value in parent.items()}
+    listed, text = map(_read_text, npm.paths(environment, user_home() or os.devnull, os.path.lexists))
+    return {name.encode(): reference.encode() for name, reference in npm.list_missing_variables(listed, text).items()}
+
+
+def find_unneeded_logins(
+    operations: Operations, argv: Sequence[str], variables: Mapping[bytes, bytes]
+) -> Flow[dict[str, str]]:
+    """Return the protected entries of `list_npm_references`, by variable, if the command does not use a registry.
+
+    Otherwise the user would learn to approve a prompt that gives a publishing token to every development server.
+    """
+    if not variables or _uses_registry(argv):
+        return {}
+    refs = {name.decode(): parse(reference.decode()).ref for name, reference in variables.items()}
+    protected = yield from operations.find_protected(HELPERS, [ref.name for ref in refs.values()])
+    return {name: ref.name for name, ref in refs.items() if ref.service == HELPERS and ref.name in protected}
+
+
+def _uses_registry(argv: Sequence[str]) -> bool:
+    """Go by the first known word: options can have values, and pnpm runs a script by its name alone."""
+    words = [word for word in takewhile("--".__ne__, argv[1:]) if not word.startswith("-")]
+    known = (word for word in words if word in _SCRIPT_COMMANDS or _REGISTRY_COMMANDS.fullmatch(word))
+    command = "exec" if argv[0].endswith("px") else next(known, "run")
+    if command not in ("exec", "x"):
+        return command not in _SCRIPT_COMMANDS
+    program = next((word for word in argv[1:] if not word.startswith("-") and word != command), "")
+    folders = (Path.cwd(), *Path.cwd().parents)  # npm downloads a program that is in none of them
+    return not any(os.path.exists(folder / "node_modules" / ".bin" / program) for folder in folders)
+
+
+def _read_text(path: str) -> str:
+    if not os.path.isfile(path):  # a pipe can be read only once, and that is npm's
+        return ""
+    return (read_if_exists(path, _KIND) or b"").decode("utf-8", "replace")
+
+
+def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:
+    """Reject a multi-line value for npm, which would print it in its error about an invalid header.
+
+    Raises:
+        CorruptError: one of them has several.
+    """
+    for name, value in found.items():
+        if name.lower().startswith(NPM_PREFIXES) and len(value.splitlines()) > 1:
+            raise CorruptError(
+                f"{name.decode(errors='backslashreplace')}: the value has multiple lines, which npm does not support",
+                hint="store a single-line value under this name",
+            )
+
+
+def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
+    """The environment of npm behind the broker: placeholders are in the place of its logins."""
+    from ..addons.integrations.placeholders import request_placeholder
+
+    environment = dict(prepared.environment)
+    texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
+    for name in [each for each in prepared.secret if each.startswith(_LOGIN)]:
+        place, _, key = name.removeprefix(_LOGIN).decode().rpartition(":")
+        is_encoded = key != "_authToken"  # npm sends the others as Basic, and the broker replaces what is encoded there
+        value = environment.pop(name)
+        try:
+            plain = b64decode(value) if is_encoded else value
+            mark = (yield from request_placeholder(name.decode(), plain, place, Deadline(_NPM_TIMEOUT), texts)).encode()
+        except (AccessDeniedError, ValueError) as error:
+            warn(f"cannot pass npm its credentials for {place}: {error}", BestPracticeWarning)
+        else:
+            environment[name] = b64encode(mark) if is_encoded else mark
+    secret = {name: value for name, value in prepared.secret.items() if not name.startswith(_LOGIN)}
+    return prepared._replace(environment=environment, secret=secret)
+
+
+def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes | None]:
+    """npm's global file with the credentials in it; ``None`` if there are none, or npm does not tell where that file
+    is.
+
+    Args:
+        program: npm, or what is installed beside it.
+    """
+    logins = {name: value for name, value in prepared.environment.items() if name.startswith(_LOGIN)}
+    if not logins or not hasattr(os, "memfd_create"):
+        return None
+    path = yield from _find_global_path(program, prepared)
+    if path is None:
+        return None
+    try:
+        present = _read_text(path)
+    except AccessDeniedError:  # npm goes on without it, too
+        present = ""
+    try:
+        return f"{present}\n{''.join(_format_lines(logins))}".encode()
+    except ValueError:  # a value that no file of npm's can hold
+        return None
+
+
+def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | None]:
+    """The path of npm's global file, which depends on its own settings, and on where Node is."""
+    environment = {
+        os.fsdecode(name): os.fsdecode(value)
+        for name, value in prepared.environment.items()
+        if name not in prepared.secret
+    }
+    beside = os.path.dirname(os.path.abspath(program)) if "/" in program else ""
+    places = filter(None, (beside, environment.get("PATH")))
+    try:
+        argv = [find_program("npm", {"PATH": os.pathsep.join(places)}), "config", "get", "globalconfig"]
+        done = yield RunProcess(Command(argv, {**environment, **_QUIET}), Deadline(_NPM_TIMEOUT))
+    except (PlatformError, DeadlineError):
+        return None
+    return os.fsdecode(done.output).strip() or None if done.status == 0 else None
+
+
+def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
+    from ..formats.npmrc import quote_npmrc_value
+
+    for name, value in logins.items():
+        yield f"{name.removeprefix(_SETTING).decode()}={quote_npmrc_value(value.decode())}\n"
+
+
+def serve_global_npmrc(
+    program: str, environment: dict[bytes, bytes], text: bytes, files: MemoryFiles | None, *, inherited: bool
+) -> MemoryFiles | None:
+    """Give npm the global file, in the place of the variables unless it is pnpm.
+
+    Args:
+        files: the files with the earlier one, which is renewed there.
+        inherited: whether this process becomes npm.
+    """
+    from ..system.supervision.files import MemoryFiles
+
+    with suppress(PlatformError):  # else it keeps the variables
+        files = files or MemoryFiles(inherited=inherited)
+        path = files.put("npmrc", text, 0o600)
+        is_pnpm = os.path.basename(program).startswith("pnp")
+        for name in [*environment]:
+            if name.lower() == _GLOBAL or (name.startswith(_LOGIN) and not is_pnpm):
+                del environment[name]
+        environment[_GLOBAL] = os.fsencode(path)
+    return files

@@ -1,0 +1,173 @@
+"""Find, read, lock and replace a team file on disk."""
+
+from __future__ import annotations
+
+import os
+from contextlib import ExitStack
+from functools import partial
+from typing import Final
+
+from ...errors import ConflictError, NotFoundError, PlatformError, UnavailableError
+from ...flow import Deadline, Flow
+from ...model import Secret
+from ...model.home import default_home
+from ...system.files import lock
+from ...system.files.descriptor import FileErrors
+from ...system.files.exchange import FileDraft, read_if_exists
+from ...system.files.private import make_directory, read_private
+from ...system.files.reading import FileKind, read_owned
+from ...system.files.writing import append, write_atomically
+from ...system.repositories import find_worktree_root, list_search_path
+from .file import FILE, MAX_FILE_SIZE, STORE
+
+_FAILURES: Final = FileErrors(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
+_KIND: Final = FileKind("a team file", MAX_FILE_SIZE, _FAILURES)
+_ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FAILURES)
+_MODE: Final = 0o644
+_MAX_KEY_SIZE: Final = 1 << 16  # bytes
+
+
+def find(place: str) -> str:
+    """The path of a team's file, which may not be there yet.
+
+    Args:
+        place: the file, or its directory; empty for the nearest one, from the current directory up to the top of the
+            repository.
+    """
+    start = os.path.abspath(place)
+    if place:
+        return os.path.join(start, FILE) if os.path.isdir(start) else start
+    paths = (os.path.join(directory, FILE) for directory in list_search_path(start))
+    return next(filter(os.path.lexists, paths), os.path.join(start, FILE))
+
+
+def format_store_name(directory: str) -> str:
+    """The value of ``--store`` that opens the team file of a project's directory from the current one."""
+    here = os.path.join(os.getcwd(), "")
+    paths = (os.path.join(each, FILE) for each in list_search_path(directory))
+    path = next(filter(os.path.lexists, paths), os.path.join(directory, FILE))
+    return STORE if here.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
+
+
+def read(path: str) -> bytes:
+    """The file's bytes.
+
+    Raises:
+        UnavailableError: there is no such file.
+        AccessDeniedError: another user may have planted it; see `read_owned`.
+        TooLongError: it is over the limit.
+    """
+    raw = read_owned(path, MAX_FILE_SIZE + 1, _FAILURES, found_from=os.curdir)
+    if (
+        raw is None and (top := find_worktree_root(os.path.dirname(path))) is not None
+    ):  # a branch from before the team began
+        from ...system.branches import find_branch
+
+        branch = find_branch(top, [path], lambda _path, _raw: True)
+        raw = None if branch is None else branch.read(path)
+    if raw is None:
+        raise UnavailableError(
+            f"{FILE} not found in this directory or its parents",
+            hint="run `fw team init NAME` to create a team or `fw team repair` to restore the file from git, or "
+            "specify its path (FACTORYWAGER_STORE=team://PATH)",
+            store=STORE,
+        )
+    _KIND.check_size(path, len(raw))
+    return raw
+
+
+def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
+    """The right to replace the file, until it is closed.
+
+    This user's processes wait for each other at a lock of their own, which is not in the repository.  But a container
+    and its host, who share the file, have different homes; so the file itself is locked as well.
+    """
+    home = default_home()
+    directory = f"{home}{os.sep}team"
+    for each in (home, directory):  # makedirs(3) gives the directories above the last the usual mode
+        make_directory(each, _FAILURES)
+    file = os.path.realpath(path)
+    acquire = partial(
+        lock.acquire,
+        deadline=deadline,
+        busy="another process did not finish writing the team file",
+        hint="try again, or increase the timeout (timeout=)",
+        failures=_FAILURES,
+    )
+    held = ExitStack()
+    held.callback((yield from acquire(f"{directory}{os.sep}{_digest(file)}.lock")).close)
+    try:
+        while os.name != "nt" and os.path.exists(file):
+            with ExitStack() as found:
+                latest = yield from acquire(file, makes=False)
+                found.callback(latest.close)
+                if latest.is_current:
+                    held.push(found.pop_all())
+                    break
+    except (NotFoundError, PlatformError):
+        pass  # it is gone, or on a file system without locks: `replace` notices a change by another program
+    except BaseException:
+        held.close()
+        raise
+    return held
+
+
+def replace(path: str, before: bytes | None, after: bytes) -> None:
+    """Put new contents in the place of those that were read, in one step.
+
+    Args:
+        before: ``None`` if there must be no file yet.
+
+    Raises:
+        ConflictError: git, or another program without our lock, has changed the file meanwhile.
+    """
+    # A container and its host share the file, and each has locks of its own: so each has a draft of its own.
+    home = os.stat(default_home())
+    draft = FileDraft(path, f"{path}.{_digest(f'{home.st_dev} {home.st_ino}')[:8]}.new", _KIND)
+    draft.remove()  # one of a process that was killed; it reported no success
+    if before is None:
+        draft.write(after, _MODE)
+        draft.place()
+    else:
+        draft.write(after)
+        draft.swap(before)
+
+
+def configure_union_merge(path: str) -> None:
+    """Have git put the lines of two branches into one file, without a conflict (gitattributes(5))."""
+    directory, name = os.path.split(path)
+    attributes = os.path.join(directory, ".gitattributes")
+    before = read_if_exists(attributes, _ATTRIBUTES) or b""
+    if name == FILE and name.encode() not in before:
+        end = b"\n" if before and not before.endswith(b"\n") else b""
+        if not before:
+            write_atomically(attributes, b"", _MODE, _FAILURES)
+        append(attributes, end + f"{name} merge=union eol=lf\n".encode(), _FAILURES)
+
+
+def check_replace(path: str) -> None:
+    """Raise the error that `replace` would raise, without writing."""
+    FileDraft(path, path, _KIND).check_writable(b"")
+
+
+def read_private_key(path: str) -> Secret:
+    """The contents of a private key's file.
+
+    Raises:
+        NotFoundError: there is none.
+        AccessDeniedError: others may read it.
+    """
+    text = bytearray(_MAX_KEY_SIZE)
+    found = read_private(os.path.expanduser(path), memoryview(text), _FAILURES)
+    if found is None:
+        raise NotFoundError(f"file not found: {path}", hint="check FACTORYWAGER_TEAM_IDENTITY_FILE", store=STORE)
+    try:
+        return Secret(memoryview(text)[: found.st_size])
+    finally:
+        text[:] = bytes(len(text))
+
+
+def _digest(text: str) -> str:
+    from hashlib import sha256
+
+    return sha256(os.fsencode(text)).hexdigest()[:32]

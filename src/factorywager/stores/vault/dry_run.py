@@ -1,0 +1,145 @@
+"""`DryRunVaultAdmin`: dry runs of vault changes, which raise the same errors as the real ones."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ...flow import Flow, Work
+from ...flow.progress import OnProgress, ignore_progress
+from ...model import Ref, Secret
+from ...model.locked import LockedBuffer
+from ...model.ref import VAULT
+from ...system.files.private import check_can_make_directory, check_writable
+from . import generations, kernel_keyring, strays
+from .access import ReopenNeeded
+from .admin import VaultAdmin, VaultState, make_exists_error
+from .home import read_key_file
+from .keys import PassphrasePrompt
+from .salvage import RepairResult
+from .translate import FAILURES
+from .wire import KEY_BYTES, Mode, VaultHeader, new_identity
+
+if TYPE_CHECKING:
+    from ..store import Terms
+
+
+class DryRunVaultAdmin(VaultAdmin):
+    """A `VaultAdmin` that prompts, reads and fails like the real one, but changes nothing and returns the current
+    status.
+    """
+
+    def init(self, mode: Mode | None, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[VaultState]:
+        if (yield Work(self._access.home.read, terms.deadline)) is not None:
+            raise make_exists_error(self._access.home.path)
+        yield from self._check_create(mode or self._access.keys.pin.mode(), terms, ask)
+        return (yield from self.status(terms))
+
+    def unlock(self, seconds: float, terms: Terms) -> Flow[VaultState]:
+        header = yield from self._check_unlock(seconds, terms)
+        master: LockedBuffer = yield from self._access.keys.open(header, terms)
+        master.wipe()
+        yield Work(kernel_keyring.check, terms.deadline)
+        return (yield from self.status(terms))
+
+    def lock(self, terms: Terms) -> Flow[bool]:
+        yield from self._passphrase_header(terms)
+        status: VaultState = yield from self.status(terms)
+        return status.seconds_left is not None
+
+    def rekey(
+        self,
+        mode: Mode | None,
+        terms: Terms,
+        ask: PassphrasePrompt | None = None,
+        key_file: str | None = None,
+        progress: OnProgress = ignore_progress,
+    ) -> Flow[VaultState]:
+        header = yield from self._open_header(terms, moving=True)
+        if header is None:
+            raise self._make_not_found_error()
+        yield Work(lambda: strays.reject_conflicting_copies(self._access.home, header), terms.deadline)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield from self._check_keys(mode or header.mode, terms, ask, key_file=key_file, after=header)
+        return (yield from self.status(terms))
+
+    def repair(self, terms: Terms, progress: OnProgress = ignore_progress) -> Flow[RepairResult]:
+        try:
+            return (yield from generations.repair(self._access, terms, progress, dry_run=True))
+        except ReopenNeeded:
+            raise self._make_not_found_error() from None
+
+    def start_anew(self, terms: Terms) -> Flow[str | None]:
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        return None
+
+    def write(self, terms: Terms, *, creates: bool) -> Flow[None]:
+        """Raise what a change to the entries would raise.
+
+        Args:
+            creates: whether it would make a vault that is not there.
+        """
+        header = yield from self._open_header(terms)
+        if header is None:
+            if creates:
+                yield from self._check_create(self._access.keys.pin.mode(), terms, None)
+            return
+        home, database = self._access.home.path, self._access.home.file(header.database)
+
+        def look() -> None:
+            check_writable(database, FAILURES)
+            check_can_make_directory(home, FAILURES)  # for the engine's journal
+
+        yield Work(look, terms.deadline)
+
+    def _open_header(self, terms: Terms, *, moving: bool = False) -> Flow[VaultHeader | None]:
+        """The header of the vault, which the key is known to open; ``None`` if there is no vault."""
+        if not (yield from self._access.open(terms, moving=moving)):
+            return None
+        in_force = yield Work(self._access.home.read, terms.deadline)
+        header: VaultHeader = in_force.header
+        return header
+
+    def _check_create(self, mode: Mode, terms: Terms, ask: PassphrasePrompt | None) -> Flow[None]:
+        self._access.keys.pin.check_new(mode)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield from self._check_keys(mode, terms, ask)
+
+    def _check_keys(
+        self,
+        mode: Mode,
+        terms: Terms,
+        ask: PassphrasePrompt | None,
+        *,
+        key_file: str | None = None,
+        after: VaultHeader | None = None,
+    ) -> Flow[None]:
+        """Raise what `VaultKeys.make` and `VaultKeys.store` would raise, as far as that can be known without
+        writing."""
+        keys = self._access.keys
+        if mode is Mode.PASSPHRASE or (mode is Mode.KEY_FILE and after is not None):
+            header, key = yield from keys.make("", mode, terms, ask, key_file=key_file, after=after)
+            key.wipe()
+            if os.path.isabs(header.key_file):
+                directory = os.path.dirname(header.key_file)
+                yield Work(lambda: check_can_make_directory(directory, FAILURES, exists=True), terms.deadline)
+        elif mode is Mode.SEALED:
+            from ..dry_run import DryRunStore
+            from ..store import Options
+
+            value = Secret("0" * 2 * KEY_BYTES)
+            try:
+                yield from DryRunStore(keys.os_store()).set(Ref(VAULT, new_identity()), value, terms, Options())
+            finally:
+                value.wipe()
+        elif (path := keys.find_external_key_file()) is not None:
+            yield Work(lambda: _check_provided(path), terms.deadline)
+
+
+def _check_provided(path: str) -> None:
+    """Raise what `read_or_create_key` would raise."""
+    key = read_key_file(path)
+    if key is None:
+        check_can_make_directory(os.path.dirname(path), FAILURES, exists=True)
+    else:
+        key.wipe()

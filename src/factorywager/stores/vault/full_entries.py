@@ -1,0 +1,140 @@
+"""`FullVaultEntries`: reads and writes the vault's entries together with their dates and all their versions."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from typing import IO, Any, Final, NamedTuple
+
+from ...errors import CorruptError
+from ...model import Ref
+from ...system.files.descriptor import PLAIN
+from ..abilities import Former
+from ..full_entry import FullEntry, MergeFunction
+from .entries import VaultEntries, from_microseconds, from_optional_microseconds, to_microseconds
+
+_MAX_SPOOL_MEMORY: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name
+
+
+class _SpooledEntry(NamedTuple):
+    """An entry of a snapshot: its dates, and the revision, date and size of each value."""
+
+    ref: Ref
+    created: int
+    expires: int | None
+    revision: int
+    values: Sequence[tuple[int, int, int]]
+
+
+class FullVaultEntries(VaultEntries):
+    """A view of `VaultEntries` that works with `FullEntry` objects."""
+
+    @classmethod
+    def of(cls, entries: VaultEntries) -> FullVaultEntries:
+        return cls(entries._engine, entries._cipher)
+
+    def snapshot(self) -> Iterator[FullEntry]:
+        """Every entry, by service and name.
+
+        The values are copied as they are, encrypted, and opened one by one afterwards: another writer waits for the
+        copy only, and not for whatever is done with the entries.
+
+        Raises:
+            StorageFullError: there is no room for the copy.
+        """
+        from tempfile import SpooledTemporaryFile, gettempdir
+
+        spool = SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
+        places: list[_SpooledEntry] = []
+        try:
+            with self._engine.reading():
+                rows = self._engine.execute(
+                    "select service, name, created, expires, revision from entries order by service, name"
+                )
+                for service, name, created, expires, revision in rows:
+                    ref = Ref(service, name)
+                    values = [self._spool_row(row, spool) for row in self._versions(ref)]
+                    places.append(_SpooledEntry(ref, created, expires, revision, values))
+            spool.seek(0)
+        except OSError as error:
+            spool.close()
+            raise PLAIN.translate(error, gettempdir(), "write to") from None
+        except BaseException:
+            spool.close()
+            raise
+        return self._read_spool(spool, places)
+
+    def get_full(self, ref: Ref) -> FullEntry | None:
+        """One entry; ``None`` if it is absent."""
+        rows = self._engine.execute(
+            "select created, expires, revision from entries where service = ? and name = ?", ref
+        )
+        if not rows:
+            return None
+        created, expires, revision = rows[0]
+        return self._build_full_entry(ref, created, expires, revision, self._versions(ref))
+
+    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction) -> None:
+        """See `Copies.merge_entries`."""
+        for each in given:
+            made = decide(self.get_full(each.ref), each)
+            if made is not None:
+                self.put(made)
+
+    def put(self, whole: FullEntry) -> None:
+        """Make an entry what this one is, with its dates."""
+        ref, now = whole.ref, time.time_ns() // 1000
+        number = self._engine.value(
+            "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
+        )  # no number is used twice
+        self._engine.execute("delete from versions where service = ? and name = ?", ref)
+        assert whole.present is not None
+        revision = written = 0
+        for at, each in enumerate((*whole.former, whole.present), number + 1):
+            revision, written = self._next_revision(), to_microseconds(each.written) or now
+            self._engine.execute(
+                "insert into versions values (?, ?, ?, ?, ?, ?)",
+                (*ref, at, revision, written, self._encrypt(ref, revision, each.value)),
+            )
+        self._engine.execute(
+            "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?4, ?5, ?6)"
+            " on conflict do update set created = ?3, modified = ?4, expires = ?5, revision = ?6",
+            (*ref, to_microseconds(whole.created) or written, written, to_microseconds(whole.expires), revision),
+        )
+
+    # --- within -------------------------------------------------------------------------------
+
+    def _versions(self, ref: Ref) -> list[tuple[Any, ...]]:
+        """Revision, date and sealed value of each version, the oldest first; none if their page is damaged."""
+        try:
+            return self._engine.execute(
+                "select revision, written, sealed from versions where service = ? and name = ? order by number", ref
+            )
+        except CorruptError:
+            return []
+
+    def _spool_row(self, row: tuple[Any, ...], spool: IO[bytes]) -> tuple[int, int, int]:
+        revision, written, sealed = row
+        spool.write(sealed)
+        return revision, written, len(sealed)
+
+    def _read_spool(self, spool: IO[bytes], places: Sequence[_SpooledEntry]) -> Iterator[FullEntry]:
+        with spool:
+            for ref, created, expires, revision, values in places:
+                rows = [(number, written, spool.read(size)) for number, written, size in values]
+                yield self._build_full_entry(ref, created, expires, revision, rows)
+
+    def _build_full_entry(
+        self, ref: Ref, created: int, expires: int | None, revision: int, rows: Sequence[tuple[Any, ...]]
+    ) -> FullEntry:
+        found: dict[int, Former] = {}
+        for number, written, sealed in rows:
+            try:
+                found[number] = Former(self._decrypt(ref, number, sealed), from_microseconds(written))
+            except CorruptError:
+                continue
+        present = found.pop(revision, None)
+        lost = len(rows) - len(found) - (present is not None) or int(present is None)
+        return FullEntry(
+            ref, present, tuple(found.values()), from_microseconds(created), from_optional_microseconds(expires), lost
+        )

@@ -1,0 +1,258 @@
+"""A spare copy of the vault's header and key, used if the original is damaged or missing.
+
+``vault-GENERATION.copy`` has the header, and after it
+
+- a key file's key, if that file is in the vault's directory
+- the key that an OS store keeps, encrypted under another key of that store, if it has one.  The embedded vault has one
+  (`ValueCipher.derive_records_key`), so the records that are sealed in it open even if an older copy of it was put
+  back, which lacks their own keys.
+
+A vault of a released version gets its copy at its next write.  The first is put right as soon as the copy has served.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
+from ...flow import Deadline, Flow, Work
+from ...model import Ref
+from ...model.locked import LockedBuffer
+from ...model.ref import VAULT
+from ...system.files.private import create_atomically, create_private, make_directory, read_private
+from .home import parse_generation
+from .translate import FAILURES
+from .wire import (
+    KEY_BYTES,
+    MAX_HEADER_SIZE,
+    RECORDS,
+    Mode,
+    VaultHeader,
+    decode_copy,
+    decode_hex_key,
+    encode_copy,
+    encode_header,
+    unwrap,
+    wrap,
+)
+
+if TYPE_CHECKING:
+    from ..store import Store, Terms
+    from .access import VaultAccess
+    from .engine import VaultEngine
+    from .home import CurrentHeader, FileIdentity, VaultDirectory
+
+_DAMAGED_FOLDER = "damaged"  # a folder: what is damaged goes there, and is never deleted
+
+
+def format_copy_name(header: VaultHeader) -> str:
+    """The name of a header's copy."""
+    return f"vault-{header.generation}.copy"
+
+
+# --- making one ---------------------------------------------------------------------------------
+
+
+def write(home: VaultDirectory, header: VaultHeader, spare: LockedBuffer, *, proposed: bool = False) -> None:
+    """Write a header's copy, unless it is there.
+
+    Args:
+        spare: see `build_spare_key`; it is wiped.
+        proposed: whether the header is not in force yet, so that another process may remove its files at any moment.
+    """
+    copy = encode_copy(header, spare.view)
+    try:
+        (create_private if proposed else create_atomically)(home.file(format_copy_name(header)), copy.view, FAILURES)
+    finally:
+        copy.wipe()
+        spare.wipe()
+
+
+def build_spare_key(
+    store: Store | None, header: VaultHeader, key: LockedBuffer | None, terms: Terms
+) -> Flow[LockedBuffer]:
+    """The part of a copy after its header; empty if nothing can open the vault besides its key.
+
+    Args:
+        store: where the sealed mode keeps its key.
+        key: what the header's master key is encrypted with.
+    """
+    raw: bytes | memoryview = b""
+    if key is not None and header.mode is Mode.KEY_FILE and not os.path.isabs(header.key_file):
+        raw = key.view
+    elif key is not None and store is not None:
+        own = yield from _read_records_key(store, terms)
+        if own is not None:
+            raw = wrap(header, own, key).wrapped
+            own.wipe()
+    spare = LockedBuffer(len(raw))
+    spare.view[:] = raw
+    return spare
+
+
+def add_missing_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
+    """Create the copy that a vault from a legacy release lacks.
+
+    The preceding write succeeded, so errors are ignored.
+    """
+    with suppress(StoreError):
+        key = None
+        if header.mode is not Mode.PASSPHRASE:
+            key, master = yield from access.keys.open_with_wrapping_key(header, terms)
+            master.wipe()
+        store = access.keys.os_store() if header.mode is Mode.SEALED else None
+        spare = yield from build_spare_key(store, header, key, terms)
+        if key is not None:
+            key.wipe()
+        yield Work(lambda: write(access.home, header, spare), terms.deadline)
+
+
+def renew(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
+    """Make the copy anew if it is damaged; see `add_missing_copy`."""
+    home = access.home
+    found = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
+    if found is None or found[0] != header:
+        yield Work(lambda: set_aside(home, format_copy_name(header)), terms.deadline)
+        yield from add_missing_copy(access, header, terms)
+
+
+# --- using it -----------------------------------------------------------------------------------
+
+
+def read(home: VaultDirectory, name: str) -> tuple[VaultHeader, LockedBuffer] | None:
+    """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
+    copy = LockedBuffer(MAX_HEADER_SIZE)
+    found = read_private(home.file(name), copy.view, FAILURES)
+    if found is None or found.st_size > MAX_HEADER_SIZE:
+        return None
+    copy.shrink(found.st_size)
+    try:
+        return decode_copy(copy), copy
+    except CorruptError:
+        return None
+
+
+def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
+    """The copy of the header in force, which itself is damaged or missing."""
+    names = os.listdir(home.path)
+    databases = [name[:-3] for name in names if parse_generation(name) and name.endswith(".db")]
+    # A proposal means that a generation is not in force yet; a first one may outlive a process that was killed.
+    ready = [name for name in databases if f"{name}.header" not in names] or (
+        databases if "vault.header" in names else []
+    )
+    if not ready:
+        return None
+    # A rekey that was killed may have left the generation before; nothing was written to that since.
+    latest = max(ready, key=lambda name: _read_mtime(home.file(f"{name}.db")))
+    found = read(home, f"{latest}.copy")
+    return None if found is None else found[0]
+
+
+def is_damaged(home: VaultDirectory) -> bool:
+    """Whether the copy of the header in force is there, and cannot serve."""
+    current = home.read()
+    if current is None or not home.has(format_copy_name(current.header)):
+        return False  # the next write makes it
+    found = read(home, format_copy_name(current.header))
+    return found is None or found[0] != current.header
+
+
+def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEngine) -> FileIdentity | None:
+    """Rewrite the header after its copy has opened the vault. Return the identity of the header file."""
+    path = home.file("vault.header")
+    warn(
+        f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
+        BestPracticeWarning,
+    )
+    with suppress(StoreError, OSError):  # a home that cannot be written to, or a writer at work: another time
+        engine.set_deadline(Deadline(0))
+        with engine.writing():  # a rekey needs the lock that this holds
+            if home.identity() == current.identity:
+                set_aside(home, "vault.header")
+                create_atomically(path, encode_header(current.header), FAILURES)
+                return home.identity()
+    return current.identity
+
+
+def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedBuffer, LockedBuffer] | None:
+    """The key and the master key of a vault whose key file is damaged or missing; the file is written anew."""
+    found = read(home, format_copy_name(header))
+    if found is None or found[0] != header or len(found[1].view) != KEY_BYTES:
+        return None
+    key = found[1]
+    master = unwrap(header, key)
+    current = home.read()
+    if master is None or current is None or current.header != header:  # a rekey removes the files one by one
+        key.wipe()
+        return None
+    path = home.file(header.key_file)
+    warn(
+        f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
+        BestPracticeWarning,
+    )
+    with suppress(StoreError, OSError):
+        set_aside(home, header.key_file)
+        create_private(path, key.view, FAILURES)
+    return key, master
+
+
+def recover_stored_key(
+    home: VaultDirectory, store: Store, header: VaultHeader, terms: Terms
+) -> Flow[LockedBuffer | None]:
+    """The key that a store should have, and has lost, if the store can open the copy of it."""
+    found: tuple[VaultHeader, LockedBuffer] | None = yield Work(
+        lambda: read(home, format_copy_name(header)), terms.deadline
+    )
+    if found is None or found[0] != header or not len(found[1].view):
+        return None
+    own = yield from _read_records_key(store, terms)
+    if own is None:
+        return None
+    try:
+        return unwrap(header._replace(wrapped=bytes(found[1].view)), own)
+    finally:
+        own.wipe()
+
+
+def set_aside(home: VaultDirectory, name: str) -> str | None:
+    """Move a damaged file out of the way; returns its new path, or ``None`` if there is no such file.
+
+    Raises:
+        StoreError, OSError: it cannot be moved.
+    """
+    from ...system.files.exchange import replace
+
+    if not home.has(name):
+        return None
+    directory = home.file(_DAMAGED_FOLDER)
+    make_directory(directory, FAILURES)
+    path = f"{directory}{os.sep}{time.strftime('%Y%m%dT%H%M%S')}-{os.urandom(2).hex()}-{name}"
+    replace(home.file(name), path)
+    return path
+
+
+def find_damaged_folder(home: VaultDirectory) -> str | None:
+    """The folder with damaged files, if there are any."""
+    path = home.file(_DAMAGED_FOLDER)
+    return path if os.path.isdir(path) and os.listdir(path) else None
+
+
+# --- within -------------------------------------------------------------------------------------
+
+
+def _read_records_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:
+    digits = yield from store.get(Ref(VAULT, RECORDS), terms)
+    if digits is None:
+        return None
+    with digits.lease() as view:
+        return decode_hex_key(view)
+
+
+def _read_mtime(path: str) -> int:
+    try:
+        return os.stat(path).st_mtime_ns
+    except OSError:
+        return 0

@@ -1,0 +1,126 @@
+"""`FileLock`: a lock on a file: one process at a time.  The system releases it if the process that holds it dies."""
+
+from __future__ import annotations
+
+import errno
+import os
+import sys
+from typing import Final
+
+from ...flow import Deadline, Flow, Pause, Work, forks
+from ...flow.abandoned_calls import get_abandoned_calls
+from ...flow.fork_guard import fork_guard
+from .descriptor import LOCK, PLAIN, READ_NO_LINK, FileErrors
+
+_PAUSE: Final = 0.02  # seconds between two tries: flock(2) cannot wait with a limit
+
+
+def acquire(
+    path: str, deadline: Deadline, *, busy: str, hint: str, failures: FileErrors = PLAIN, makes: bool = True
+) -> Flow[FileLock]:
+    """The lock, held until it is closed.
+
+    Args:
+        path: of the lock file.
+        busy, hint: what to report, and to advise, if the lock is not free in time.
+        makes: whether it is made if there is none.
+
+    Raises:
+        DeadlineError: another process held it until the deadline.
+        NotFoundError: there is none.
+        AccessDeniedError, StorageFullError, PlatformError: the file cannot be made or locked.
+    """
+    held: FileLock = yield Work(lambda: FileLock(path, failures, makes=makes), deadline)
+    try:
+        while not held.try_acquire():
+            if deadline.passed:
+                raise deadline.error(busy, hint=hint, unsent=True)
+            yield Pause(_PAUSE)
+    except BaseException:
+        held.close()
+        raise
+    get_abandoned_calls()  # `run_after_abandoned_calls` is for who closes it
+    return held
+
+
+class FileLock:
+    """A lock that this process holds once it has obtained it.
+
+    flock(2) locks belong to the open file, which a forked child shares: the child gives its descriptor back at once, or
+    the lock would last as long as the child.
+    """
+
+    def __init__(self, path: str, failures: FileErrors = PLAIN, *, makes: bool = True) -> None:
+        self._path = path
+        self._failures = failures
+        with fork_guard:
+            self._descriptor = _open(path, failures, LOCK if makes else READ_NO_LINK)
+            forks.reset_in_child(self)
+
+    def try_acquire(self) -> bool:
+        """Try once; ``False`` if another process holds it.
+
+        Raises:
+            AccessDeniedError, PlatformError: the file cannot be locked.
+        """
+        try:
+            if sys.platform == "win32":
+                import msvcrt
+
+                msvcrt.locking(self._descriptor, msvcrt.LK_NBLCK, 1)
+            else:
+                import fcntl
+
+                fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError as error:
+            if error.errno in (errno.EAGAIN, errno.EACCES, errno.EDEADLK):
+                return False
+            raise self._failures.translate(error, self._path, "use") from None
+        return True
+
+    def fileno(self) -> int:
+        """The descriptor of the lock file."""
+        return self._descriptor
+
+    @property
+    def is_current(self) -> bool:
+        """Whether the file is still there under its name: else another one is locked by now."""
+        try:
+            return os.path.samestat(os.fstat(self._descriptor), os.stat(self._path))  # 5 ms at start-up
+        except OSError:
+            return False
+
+    def release(self) -> None:
+        """Let the next process have it; this one can obtain it again.
+
+        Raises:
+            PlatformError: the file cannot be unlocked.
+        """
+        try:
+            if sys.platform == "win32":
+                import msvcrt
+
+                msvcrt.locking(self._descriptor, msvcrt.LK_UNLCK, 1)
+            else:
+                import fcntl
+
+                fcntl.flock(self._descriptor, fcntl.LOCK_UN)
+        except OSError as error:
+            raise self._failures.translate(error, self._path, "use") from None
+
+    def close(self) -> None:
+        """Release the lock.  Safe to call twice, and in a forked child, which does not hold it."""
+        with fork_guard:
+            descriptor, self._descriptor = self._descriptor, -1
+            if descriptor >= 0:
+                os.close(descriptor)
+
+    def after_fork(self) -> None:
+        self.close()  # of this copy of the descriptor; the parent's keeps the lock
+
+
+def _open(path: str, failures: FileErrors, flags: int) -> int:
+    try:
+        return os.open(path, flags, 0o600)
+    except OSError as error:
+        raise failures.translate(error, path, "write to", follows=False) from None

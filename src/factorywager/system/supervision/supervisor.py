@@ -1,0 +1,298 @@
+"""`Supervisor`: run a program as a child process, transparently to our caller.
+
+Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
+is in our process group; a `SignalWitness` tells them apart.  The program stays in that group, so that the terminal
+stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
+restarted is ended together with its descendants (`CommandTree`).
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable, Collection
+from contextlib import nullcontext, suppress
+from functools import partial
+from typing import Final, NoReturn
+
+from ..launch import Program
+from ..start import is_started
+from .child import FORWARDED, ExecStatusPipe, fork_child, signal_own_group
+from .command_tree import CommandTree
+from .relay import STREAM_NAMES, OutputFilter, OutputRelay
+from .renewal import ReloadPolicy
+from .signal_witness import SignalWitness, keep_pending
+from .streams import ProgramStream, copy_size, is_foreground, open_program_streams
+from .terminal import TerminalSession
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
+
+_BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
+
+_ENDING: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
+_KILL_TIMEOUT: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
+
+
+class Supervisor:
+    """Starts one program, forwards signals and output, and waits for it to exit.
+
+    Args:
+        make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
+        renewal: what is to be done when what the program was given changes.
+
+    Attributes:
+        replaced: whether the program has ended because another is to take its place.
+    """
+
+    def __init__(
+        self, program: Program, make: Callable[[str], OutputFilter] | None = None, renewal: ReloadPolicy | None = None
+    ) -> None:
+        self._program = program
+        self._make = make
+        self._renewal = renewal
+        self._tree = CommandTree() if renewal is not None and renewal.restarts else None
+        self.replaced = False
+        self._is_ending = False  # whether its user has asked for that
+        self._kill_at: float | None = None
+        self._session: TerminalSession | None = None
+        self._streams: list[ProgramStream] = []
+        self.relays: list[OutputRelay] = []
+        self._watched = 0  # whose changes of state are seen: the program, or the leader of its session
+        self._child = 0
+        self._left: list[OutputRelay] = []
+
+    def run(self) -> int:
+        """Run it; returns how it has ended, as waitpid(2) has it.
+
+        Raises:
+            NotStartedError: it cannot be started.
+        """
+        ignored = {number for number in FORWARDED if signal.getsignal(number) is signal.SIG_IGN}
+        signals = (FORWARDED - ignored) | {signal.SIGCHLD}
+        inherited = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # one that is ignored would leave us no status
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | {signal.SIGTTOU})
+        unhandled = [number for number in signals if signal.getsignal(number) is signal.SIG_DFL]
+        try:
+            with SignalWitness(signals) as witness:
+                with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
+                    self._start(program, mask, inherited is signal.SIG_IGN, witness)
+                for relay in self.relays:
+                    relay.start()
+                for number in unhandled:  # see `witness`
+                    signal.signal(number, keep_pending)
+                status = self._wait(signals, witness)
+                self._end_descendants(signals)
+            self._left = [relay for relay in self.relays if not relay.finish()]
+        finally:
+            if self._session is not None:
+                self._session.close()
+            for number in unhandled:
+                signal.signal(number, signal.SIG_DFL)
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        return status
+
+    @property
+    def failures(self) -> list[str]:
+        """The reasons why streams ended before the program did, other than a reader that is gone."""
+        found = []
+        for relay in self.relays:
+            if relay.failure is not None:
+                found.append(
+                    f"cannot write to file descriptor {relay.target}: {(relay.failure.strerror or '').lower()}"
+                )
+            if relay.broken is not None:
+                found.append(
+                    f"closed file descriptor {relay.target} because masking failed ({type(relay.broken).__name__})"
+                )
+        return found
+
+    def interrupt_caller(self) -> None:
+        """Pass Ctrl-C on to the rest of our job, such as a script, which the raw terminal has kept it from.
+
+        This waits for the end: a caller that died earlier would leave its shell with a raw terminal.
+        """
+        if self._session is not None and (number := self._session.interrupt):
+            signal_own_group(number)
+
+    def relay_in_background(self) -> None:
+        """Leave a process behind for what the program has left behind: it writes to our streams, maybe for long."""
+        if self._left:
+            fork_child(self._relay_remaining, bound=False)
+
+    def _relay_remaining(self) -> NoReturn:
+        from threading import Thread
+
+        threads = [Thread(target=relay.resume) for relay in self._left]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        os._exit(0)
+
+    def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: SignalWitness) -> None:
+        where: dict[int, int] = {}
+        if self._make is not None:
+            whole = is_foreground(0) and os.isatty(1)
+            if whole:
+                self._session = TerminalSession()
+                self.relays.append(OutputRelay(self._session.outer, 1, partial(self._make, "the terminal's output")))
+            terminal = os.fstat(1).st_rdev if whole else None
+            for stream in open_program_streams(besides=terminal):
+                self._streams.append(stream)
+                make = partial(self._make, STREAM_NAMES[stream.numbers])
+                self.relays.append(OutputRelay(stream.outer, stream.target, make))
+                where.update(dict.fromkeys(stream.numbers, stream.inner))
+        if ignores_children:
+            signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+        if self._session is not None:
+            self._watched, self._child = self._session.start(program, where, mask)
+            witness.kill_on_parent_exit(self._child)
+        else:
+            started = ExecStatusPipe()
+
+            def become() -> NoReturn:
+                witness.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
+                started.exec_program(program, where, mask)
+
+            self._watched = self._child = fork_child(become)
+            started.wait(program)
+        if self._tree is not None:
+            self._tree.set_root(self._child, self._watched)
+        if ignores_children:
+            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        for stream in self._streams:
+            os.close(stream.inner)
+
+    def _wait(self, signals: Collection[int], witness: SignalWitness) -> int:
+        while True:
+            status = self._poll_status()
+            if status is not None:
+                if self._session is not None:
+                    self._session.note_end(status)
+                return status
+            if self._renewal is not None and self._renewal.is_due():
+                self._renew(self._renewal)
+            if self._kill_at is not None and time.monotonic() >= self._kill_at:
+                self._send(signal.SIGKILL)
+            number, sender = _wait_for_signal(signals)
+            if number != signal.SIGCHLD and not self._is_echo(sender):
+                if number in _ENDING:
+                    self.replaced, self._kill_at, self._is_ending = False, None, True  # it is its user who ends it
+                self._forward_signal(number, sender, witness)
+
+    def _is_echo(self, sender: int) -> bool:
+        """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
+        return self.replaced and self._tree is not None and self._tree.includes(sender)
+
+    def _renew(self, renewal: ReloadPolicy) -> None:
+        if renewal.restarts:
+            self.replaced, self._kill_at = True, time.monotonic() + _KILL_TIMEOUT
+            alarm = threading.Timer(_KILL_TIMEOUT, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
+            alarm.daemon = True
+            alarm.start()
+            if self._session is not None:
+                self._session.interrupt = 0  # the program has survived it
+        if self._tree is not None:
+            self._tree.signal_group(renewal.signal)
+        self._send(renewal.signal)
+        if renewal.restarts:
+            self._send(signal.SIGCONT)  # one that is stopped could not end
+
+    def _end_descendants(self, signals: Collection[int]) -> None:
+        """End what the program has left behind, unless it has ended of its own accord."""
+        if self._tree is None:
+            return
+        if self._session is not None and self._session.interrupt:
+            self.replaced, self._is_ending = False, True
+
+        def is_impatient() -> bool:
+            if pending := signal.sigpending() & _ENDING & {*signals}:
+                number, sender = _wait_for_signal(pending)
+                if not self._is_echo(sender):
+                    self.replaced = False
+                    return number == signal.SIGINT
+            return False
+
+        if self.replaced or self._is_ending:
+            self._tree.end_rest(self._kill_at or time.monotonic() + _KILL_TIMEOUT, is_impatient)
+
+    def _poll_status(self) -> int | None:
+        """The program's status, as waitpid(2) has it, if it has ended."""
+        if os.getpid() == 1:
+            self._reap_orphans()
+        while True:
+            try:
+                pid, status = os.waitpid(self._watched, os.WNOHANG | os.WUNTRACED)
+            except ChildProcessError:
+                return 0
+            if pid == 0:
+                return None
+            if not os.WIFSTOPPED(status):
+                return status
+            self._stop()
+
+    def _reap_orphans(self) -> None:
+        """Collect the children that process 1 inherits, up to one whose status somebody here waits for."""
+        if sys.platform == "darwin":  # there, process 1 is always launchd
+            return
+        with suppress(ChildProcessError):
+            while True:
+                ended = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+                if ended is None or ended.si_pid == self._watched or is_started(ended.si_pid):
+                    return
+                os.waitpid(ended.si_pid, 0)
+
+    def _forward_signal(self, number: int, sender: int, witness: SignalWitness) -> None:
+        if number == signal.SIGWINCH:
+            self._resize()
+        if sender in (self._child, self._watched):
+            return  # the program has signalled its parent, which is not itself
+        if self._session is not None:
+            has_it = number == signal.SIGWINCH and not sender  # the kernel tells it of its own terminal's new size
+        else:
+            has_it = witness.group_received(number)
+            if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
+                has_it = False  # it may have looked before the new size was there
+        if self._tree is not None and (number in (signal.SIGINT, signal.SIGTERM) or (has_it and number in _ENDING)):
+            self._tree.signal_group(number, is_sent=has_it)
+        if not has_it:
+            self._send(number)
+
+    def _resize(self) -> None:
+        if self._session is not None:
+            copy_size(0, self._session.outer)
+        for stream in self._streams:
+            if stream.terminal:
+                copy_size(stream.target, stream.outer)
+
+    def _send(self, number: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):
+            os.kill(self._child, number)
+
+    def _stop(self) -> None:
+        """The program has stopped: stop as well, so that our caller's shell sees it; and go on with it."""
+        if self._session is None:
+            os.kill(os.getpid(), signal.SIGSTOP)
+            self._send(signal.SIGCONT)
+            return
+        self._session.leave()
+        handler = signal.signal(signal.SIGTSTP, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTSTP})
+        os.kill(0, signal.SIGTSTP)  # the whole job, as the terminal would; here we stop
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTSTP})
+        signal.signal(signal.SIGTSTP, handler)
+        self._session.enter()
+        with suppress(ProcessLookupError):
+            os.kill(self._watched, signal.SIGCONT)
+
+
+def _wait_for_signal(signals: Collection[int]) -> tuple[int, int]:
+    """The next signal, and the process that sent it: 0 for the kernel, and always on macOS."""
+    if sys.platform == "darwin" or not hasattr(signal, "sigwaitinfo"):
+        return signal.sigwait(signals), 0
+    about = signal.sigwaitinfo(signals)
+    return about.si_signo, about.si_pid if about.si_code in _BY_PROCESS else 0
