@@ -224,7 +224,8 @@ KINDS = {
 # A tool's question reads one entry, of a name that is known or has to be found.
 ANSWERING = ENTRIES - {"cli.secrets", "cli.secrets.commands"} | {
     "middleware.verbs.reading", "cli.terminal", "cli.terminal.secret_input", "model.partial_values",
-    "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper", "addons.integrations.helpers", "addons.integrations.helpers.lookup", "system.files",
+    "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper",
+    "addons.integrations.helpers", "addons.integrations.helpers.lookup", "system.files",
 }  # fmt: skip
 
 # What `run` needs beyond a read, until it has become its command.

@@ -53,13 +53,13 @@ class BrokerThread:
         Raises:
             FactoryWagerError: it cannot use them.
         """
-        self._session.take(document)
+        self._session.receive(document)
         if self._thread is None:
             self._thread = threading.Thread(target=self._serve, name="factorywager-broker", daemon=True)
             self._thread.start()
         return BrokerConnectionInfo(**self._opening.answer)
 
-    def leave(self) -> None:
+    def detach(self) -> None:
         """Do nothing: a thread cannot outlive this process."""
 
     def close(self) -> None:

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
     from ..broker.network_sockets import NetworkSockets
 
-CODE: Final = "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.addons.sandbox.private_network import enter; enter()"
+CODE: Final = (
+    "import sys; sys.path.insert(0, sys.argv.pop()); "
+    "from factorywager.addons.sandbox.private_network import enter; enter()"
+)
 _NAMESPACES: Final = 0x10000000 | 0x40000000  # CLONE_NEWUSER, CLONE_NEWNET (linux/sched.h)
 _GET_FLAGS, _SET_FLAGS, _UP = 0x8913, 0x8914, 0x1  # SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP (netdevice(7))
 _SET_DUMPABLE: Final = 4  # linux/prctl.h

@@ -58,7 +58,7 @@ class WindowsFolder:
             create_private_folder(self._path)
         except OSError as error:
             self.close()
-            raise PLAIN.of(error, base, "write to") from None
+            raise PLAIN.translate(error, base, "write to") from None
 
     def put(self, name: str, value: bytes, mode: int) -> str:
         """Make a file, or renew it; returns its path.  Windows has no modes.
@@ -87,7 +87,7 @@ class WindowsFolder:
                 os.close(descriptor)
             replace(draft, path)
         except OSError as error:
-            raise PLAIN.of(error, path, "write to") from None
+            raise PLAIN.translate(error, path, "write to") from None
         return path
 
     def close(self) -> None:

@@ -72,7 +72,7 @@ class WindowsSupervisor:
             tree.adopt(int(process._handle))  # type: ignore[attr-defined]
             status = process.wait() if self._renewal is None else self._wait_until_due(process, tree, self._renewal)
         finally:
-            tree.release()
+            tree.disable_kill_on_close()
             tree.close()
             for number, handler in handlers.items():
                 signal.signal(number, handler)
@@ -93,7 +93,7 @@ class WindowsSupervisor:
         """Whether a process that outlives the program still had one of its filtered streams."""
         return any(relay.is_cut for relay in self._relays)
 
-    def carry_on(self) -> None:
+    def relay_in_background(self) -> None:
         """Do nothing: without fork, no process can stay behind to filter the output of those that remain."""
 
     def _note_interrupt(self, *_: object) -> None:
@@ -122,7 +122,7 @@ class WindowsSupervisor:
             if (status := wait_for_exit(process, _POLL)) is not None:
                 return status
         self.replaced = True
-        tree.end()
+        tree.terminate()
         process.kill()  # in case Windows did not admit it to the job
         tree.wait_until_empty(_EXIT_TIMEOUT)
         return process.wait()
