@@ -20,7 +20,7 @@ from projects import find_node
 
 from factorywager.addons.bench.measure import SkippedCase
 from factorywager.addons.bench.worker import Worker
-from harness.web_server import Authority
+from harness.servers.web_server import Authority
 
 GROUPS = START, REQUEST, SENT, RECEIVED, MEMORY, INSTALL = (
     "broker: until a program starts",

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 
 from factorywager.addons.bench.scratch import make_entry_names, make_test_value
-from harness.bus import Bus
-from harness.gnome_keyring import GnomeKeyring
 from harness.process import eventually
-from harness.raw_service import LOGIN, bun_attributes
+from harness.servers.bus import Bus
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.raw_service import LOGIN, bun_attributes
 
 SERVICE = "com.example.bench"  # not com.factorywager.bench, which belongs to the program itself
 

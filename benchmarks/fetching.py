@@ -17,7 +17,7 @@ from readiness import Ready
 
 from factorywager.addons.bench.launcher import Launcher
 from factorywager.addons.bench.measure import Case
-from harness.git_server import GitServer
+from harness.servers.git_server import GitServer
 
 GROUPS = NEAR, FAR = "git fetch, nothing new", "git fetch, nothing new, each answer after 50 ms"
 

@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from daemons import SERVICE
+
 from factorywager.addons.bench.launcher import Launcher
 from factorywager.addons.bench.measure import Case, SkippedCase
 from factorywager.addons.bench.scratch import make_entry_names, make_test_value
@@ -28,7 +29,7 @@ _WORKER = Path(__file__).parent / "workers/hvac.py"
 
 def cases(stack: ExitStack, library: Callable[..., Worker]) -> Iterator[Worker | Case | SkippedCase]:
     """Everything about a server that is stopped at the end; `renamed` names those of the library's worker."""
-    from harness.openbao import TOKEN, Development
+    from harness.servers.openbao import TOKEN, Development
 
     home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="fw-openbao-")))
     server = Development(home)

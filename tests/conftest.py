@@ -18,17 +18,18 @@ from _pytest.runner import runtestprotocol  # private, but pytest has no other w
 from hypothesis import HealthCheck, settings
 
 from factorywager.formats.classification import find_suspicion
-from harness import disk, parts, quick, repeats, unsteady
-from harness.bus import Bus
+from harness import disk, parts
 from harness.caller import FACADES, Caller, callers
 from harness.command_line import CommandLine
-from harness.crashes import crashed_since, crashes, shared
-from harness.daemon import Daemon
-from harness.gnome_keyring import GnomeKeyring
-from harness.keepassxc import KeePassXC
-from harness.keychain import KeychainDouble, compile_double
-from harness.kwallet import KWallet
-from harness.prompter import Prompter
+from harness.mocks.prompter import Prompter
+from harness.platforms.keychain import KeychainDouble, compile_double
+from harness.plugin import quick, repeats, unsteady
+from harness.plugin.crashes import crashed_since, crashes, shared
+from harness.servers.bus import Bus
+from harness.servers.daemon import Daemon
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.keepassxc import KeePassXC
+from harness.servers.kwallet import KWallet
 
 # Stores take milliseconds and machines are shared: how long one example takes says nothing about it.
 settings.register_profile(
@@ -37,7 +38,7 @@ settings.register_profile(
 settings.load_profile("house")
 
 if os.environ.get("WINEPREFIX") and sys.platform == "win32":
-    from harness.wakeful import WakefulPolicy  # Python 3.14 deprecates policies
+    from harness.platforms.wakeful import WakefulPolicy  # Python 3.14 deprecates policies
 
     asyncio.set_event_loop_policy(WakefulPolicy())
 
@@ -352,8 +353,8 @@ def keychain_libraries(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def darwin_like(tmp_path_factory: pytest.TempPathFactory) -> Any:
-    """A `harness.darwin_like.DarwinLike`: a Python and a file system like those of a Mac."""
-    from harness.darwin_like import DarwinLike  # it imports modules that Windows lacks
+    """A `harness.platforms.darwin_like.DarwinLike`: a Python and a file system like those of a Mac."""
+    from harness.platforms.darwin_like import DarwinLike  # it imports modules that Windows lacks
 
     return DarwinLike(tmp_path_factory.mktemp("darwin"))
 

@@ -1,6 +1,6 @@
 # Linux runs everything, through the same script as anybody's own machine.  macOS and Windows run what a Linux machine
 # cannot: the README's commands and the conformance suite with the real Keychain and the real Credential Manager.
-# GitHub sets CI=true, so a skipped test fails.  tests/workflow runs these steps under Wine and in the Darwin-like Python.
+# GitHub sets CI=true, so a skipped test fails.  tests/platforms/workflow runs these steps under Wine and in the Darwin-like Python.
 name: CI
 
 on:
@@ -103,9 +103,9 @@ jobs:
           fw import --undo
           cmp example.env .env
       - name: Run the conformance suite
-        run: python -m pytest tests/conformance/test_stores.py -k keychain
+        run: python -m pytest tests/stores/conformance/test_stores.py -k keychain
       - name: Run the other tests
-        run: python -m pytest tests/vault/test_{damage,formats,store}.py tests/unit/test_{facade,flow,paths,settings}.py
+        run: python -m pytest tests/stores/vault/test_{damage,formats,store}.py tests/unit/test_{facade,flow,paths,settings}.py
       # Homebrew's, because setup-python's builds share a signature, and so the Keychain takes them for one application.
       - name: Install a second Python
         run: .ci/install "$(brew --prefix)/bin/python3" "$RUNNER_TEMP/second" requirements/quick.txt test-quick
@@ -167,7 +167,7 @@ jobs:
         run: |
           pipx install ".[cli]"
           pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
-      - name: Install python-keyring, which tests/windows compares with
+      - name: Install python-keyring, which tests/stores/credential_manager compares with
         run: python -m pip install --no-deps --require-hashes -r requirements/keyring.txt
       - name: Check the store
         run: python -m factorywager doctor --store credential-manager
@@ -186,6 +186,6 @@ jobs:
           fw import --undo
           if ((Get-FileHash example.env).Hash -ne (Get-FileHash .env).Hash) { throw '.env was not restored' }
       - name: Run the conformance suite
-        run: python -m pytest tests/conformance/test_stores.py -k credential
+        run: python -m pytest tests/stores/conformance/test_stores.py -k credential
       - name: Run the other tests
-        run: python -m pytest tests/windows tests/vault/test_{damage,formats,store}.py tests/unit/test_facade.py -k "not fork"
+        run: python -m pytest tests/stores/credential_manager tests/stores/vault/test_{damage,formats,store}.py tests/unit/test_facade.py -k "not fork"

@@ -18,12 +18,13 @@ from factorywager.errors import AccessDeniedError
 from factorywager.model.operation import Verb
 from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.operations.dry_run import _DRY_RUN_VERBS
-from harness import lender, team
+from harness import team
 from harness.backups import PUBLIC, back_up
 from harness.command_line import CommandLine, Done
 from harness.default_store import remember_vault
-from harness.gnome_keyring import GnomeKeyring
 from harness.sandbox import Sandbox
+from harness.servers import lender
+from harness.servers.gnome_keyring import GnomeKeyring
 
 # What each command is given; one that is not here takes nothing.
 LINES: dict[str, tuple[str, ...]] = {
@@ -73,7 +74,7 @@ LINES: dict[str, tuple[str, ...]] = {
     "sync plan": ("--save", "plan.json"),
     "lease revoke": ("s",),
     "sync watch": ("nothing",),  # which is no pairing, so that it ends
-    "ssh": ("-N", "host"),  # which is rejected; see tests/forwarding
+    "ssh": ("-N", "host"),  # which is rejected; see tests/addons/forwarding
     "forward": ("--json", "sockets"),
     "env-file": (".env",),  # which is there, so that it ends
     "inject": (".env", "--output", "filled"),
@@ -194,7 +195,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         dry = _run(command, name, "--dry-run")
         assert _snapshot(command) == before
     real = _run(command, name)
-    if name == "adopt":  # needs another program's entries: tests/interop/test_writers.py
+    if name == "adopt":  # needs another program's entries: tests/stores/interop/test_writers.py
         return
     assert real.status == {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8, "ssh": 2, "forward": 2}.get(
         name, 0

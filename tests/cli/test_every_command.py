@@ -14,9 +14,10 @@ from factorywager.cli import registry
 from factorywager.cli.registry import NAMES
 from factorywager.model import ref as reserved
 from factorywager.model import standard_names
-from harness import lender, team
+from harness import team
 from harness.backups import PUBLIC, back_up
 from harness.command_line import CommandLine
+from harness.servers import lender
 
 Heard = list[tuple[str, str | None, tuple[str, ...]]]
 
@@ -172,7 +173,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "rule list": ([], _exactly()),
     "deny": ([], _exactly()),
     "schema": ([], _exactly()),
-    "ssh": (["-N", "host"], _exactly()),  # which is rejected; see tests/forwarding
+    "ssh": (["-N", "host"], _exactly()),  # which is rejected; see tests/addons/forwarding
     "forward": (["--json", "sockets"], _exactly()),
     "run": (["no-such-command"], _exactly()),
     "integrate": (["--list"], _exactly()),
@@ -212,7 +213,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "scan": (["."], _exactly(*_SEARCHED)),
     "prove": (["."], _exactly(*_SEARCHED, ("get", reserved.SCAN, ("signing-key",)))),
     "audit on": ([], lambda heard: [(verb, service) for verb, service, _ in heard] == [("set", reserved.AUDIT)]),
-    # without a log, the others ask nothing; tests/audit has them with one
+    # without a log, the others ask nothing; tests/middleware/audit has them with one
     "audit off": ([], _exactly()),
     "audit show": ([], _exactly()),
     "audit verify": ([], _exactly(("list", reserved.AUDIT, ()))),  # whether it knows of a log that is gone

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine
-from harness.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import GnomeKeyring
 
 PHRASE = "FACTORYWAGER_VAULT_PASSPHRASE_FILE"
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine
-from harness.powershell import run_powershell
+from harness.platforms.powershell import run_powershell
 
 pytestmark = pytest.mark.long
 

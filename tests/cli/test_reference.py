@@ -17,8 +17,8 @@ from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNS
 from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
-from harness.lender import leave
-from harness.reference import ENTRY, PAGE, PATH, SCHEMA, SECTIONS, SHARED, generated, problems, schema_file
+from harness.pages.reference import ENTRY, PAGE, PATH, SCHEMA, SECTIONS, SHARED, generated, problems, schema_file
+from harness.servers.lender import leave
 from harness.team import SOMEBODY, pair
 
 _COMMON = PAGE.partition("## Common options")[2].partition("\n## ")[0]
@@ -201,11 +201,11 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
 }
 
 
-# `adopt` needs another program's entries: tests/interop/test_writers.py runs it.  What `run`, `helper` and `mcp` print
-# has other programs' forms, `env-file` runs until it is stopped
-# (tests/exports/test_env_file.py), and `ui` needs a terminal (tests/ui).
+# `adopt` needs another program's entries: tests/stores/interop/test_writers.py runs it.  What `run`, `helper` and `mcp`
+# print has other programs' forms, `env-file` runs until it is stopped
+# (tests/running/exports/test_env_file.py), and `ui` needs a terminal (tests/addons/ui).
 _ELSEWHERE = {"adopt", "audit checkpoint", "audit export", "env-file", "helper", "mcp", "run", "sync watch", "ui"}
-_ELSEWHERE |= {"forward", "ssh"}  # they leave the output to another program (tests/forwarding)
+_ELSEWHERE |= {"forward", "ssh"}  # they leave the output to another program (tests/addons/forwarding)
 
 
 @pytest.mark.parametrize("name", sorted(set(NAMES) - _ELSEWHERE))

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine, replay
-from harness.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import GnomeKeyring
 
 _PAGES = sorted((Path(__file__).parent / "transcripts").glob("*.txt"))
 

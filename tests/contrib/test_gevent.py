@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.child import run_python
-from harness.openbao import TOKEN, Development
+from harness.servers.openbao import TOKEN, Development
 from harness.stores import enter_bus
 
 pytestmark = pytest.mark.long

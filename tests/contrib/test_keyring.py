@@ -13,7 +13,7 @@ from keyring.errors import InitError, KeyringLocked, PasswordDeleteError, Passwo
 
 from factorywager.blocking import Secrets
 from factorywager.contrib.keyring import Keyring
-from harness.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import GnomeKeyring
 
 from .conftest import PASSWORD, USER
 from .index import PACKAGE, WHEEL, Index, wheel

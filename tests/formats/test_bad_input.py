@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.formats.registry import NAMES, by_name
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 from .damage import check, mutated
 from .tools import SAMPLES, TOOLS

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 from factorywager.errors import CorruptError
 from factorywager.formats.registry import by_name
 from harness.parts import require
+from harness.servers.web_server import WebServer
 from harness.web_request import says
-from harness.web_server import WebServer
 
 pytestmark = pytest.mark.external
 

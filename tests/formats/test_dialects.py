@@ -15,7 +15,7 @@ from factorywager.errors import CorruptError
 from factorywager.formats.found import FoundValue, rewrite_values
 from factorywager.formats.registry import by_name
 from harness.parts import require
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 from .compose import Compose
 from .node import node

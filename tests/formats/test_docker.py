@@ -16,7 +16,7 @@ import pytest
 from factorywager.formats.found import rewrite_values
 from factorywager.formats.registry import by_name
 from harness.parts import require
-from harness.web_server import Authority, WebServer
+from harness.servers.web_server import Authority, WebServer
 
 pytestmark = pytest.mark.external
 

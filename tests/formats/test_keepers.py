@@ -16,7 +16,7 @@ from factorywager.errors import AuthenticationError, CorruptError, TooLongError
 from factorywager.formats import keepass, onepassword
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 from . import kdbx
 from .damage import XML, check, mutated

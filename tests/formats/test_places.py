@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from factorywager.errors import ArgumentValueError
 from factorywager.formats.found import FoundValue, rewrite_values
 from factorywager.formats.registry import by_name
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 from .tools import TOOLS, Tool
 

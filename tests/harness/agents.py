@@ -20,7 +20,7 @@ import pytest
 
 from .conda import install_programs
 from .isolated import Isolated, send_response
-from .scripted_model import FAREWELL, HOST, ScriptedModel, Step
+from .mocks.scripted_model import FAREWELL, HOST, ScriptedModel, Step
 
 AGENTS = ("codex", "gemini", "opencode")
 API = "api.example.test"

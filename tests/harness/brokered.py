@@ -19,8 +19,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from .command_line import CommandLine, Done
-from .git_server import GitServer
-from .web_server import Authority
+from .servers.git_server import GitServer
+from .servers.web_server import Authority
 
 API, PACKAGES, OTHER = "api.example.test", "packages.example.test", "other.example.test"
 TOKEN, DATABASE = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ", "postgres://me:made-up-4Xd7@db.example.test/shop"

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from .default_store import dismiss_fallback_notice
 from .preloaded import preloaded
 
-ON_A_MAC = [sys.executable, "-P", str(Path(__file__).with_name("macos.py"))]  # a double
+ON_A_MAC = [sys.executable, "-P", str(Path(__file__).parent / "platforms/macos.py")]  # a double
 _PATIENCE = 60.0
 _FALLBACK = re.compile(rb"^warning: no system keyring is available .*\n", re.M)
 

@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import Final
 
 from .parts import require
-from .windows_python import cache_root, run
+from .platforms.windows_python import cache_root, run
 
 PACKAGES: Final = MappingProxyType(
     {

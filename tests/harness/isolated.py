@@ -23,8 +23,8 @@ import pytest
 from .command_line import Done
 from .default_store import dismiss_fallback_notice
 from .parts import require
+from .servers.web_server import Authority, Script, WebServer
 from .terminal import Terminal
-from .web_server import Authority, Script, WebServer
 
 USER, USER_ID = "ada", 1000
 _PATIENCE = 120.0

@@ -19,10 +19,10 @@ from typing import NamedTuple
 
 from formats.postgres_double import PostgresDouble
 
-from .git_server import basic
 from .isolated import Isolated
 from .parts import require
-from .web_server import WebServer
+from .servers.git_server import basic
+from .servers.web_server import WebServer
 
 PASSPHRASE = "made-up words for the key"
 

@@ -9,10 +9,10 @@ from typing import NamedTuple, Protocol
 from factorywager.errors import StoreError
 
 from .bun import Bun
-from .bus import Bus
 from .caller import close_caller, make_caller
 from .parts import require
-from .raw_service import BUN_SCHEMA
+from .servers.bus import Bus
+from .servers.raw_service import BUN_SCHEMA
 from .writers import Peer
 
 ADOPT = "factorywager adopt"  # reads and does not write

@@ -13,8 +13,8 @@ import pytest
 from factorywager.stores.store import Store
 from factorywager.testing.samples import BYTE_ORDER_MARK, CONTROL_CHARACTERS, LINE_ENDS, NONCHARACTERS
 
-from .daemon import Daemon
 from .preloaded import cheap_header
+from .servers.daemon import Daemon
 
 OS_STORE = {"win32": "credential manager", "darwin": "keychain"}.get(sys.platform, "secret service")
 KEYCHAIN = "keychain over the double"

@@ -11,7 +11,7 @@ import pytest
 from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline, Flow
 from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
-from harness.web_server import Script
+from harness.servers.web_server import Script
 
 SECRET = "s3cr3t-do-not-show"
 SHORT, AMPLE = 0.3, 20.0  # seconds

@@ -14,12 +14,12 @@ from typing import Any, Final
 
 import yaml
 
-from .darwin_like import DarwinLike
-from .newest_windows_python import write_launchers
 from .parts import node_home, require
-from .powershell import run_powershell
-from .windows_node import install_windows_node
-from .wine import Wine
+from .platforms.darwin_like import DarwinLike
+from .platforms.newest_windows_python import write_launchers
+from .platforms.powershell import run_powershell
+from .platforms.windows_node import install_windows_node
+from .platforms.wine import Wine
 
 ROOT: Final = Path(__file__).parents[2]
 WORKFLOW: Final = ROOT / ".github/workflows/ci.yml"

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from .bus import Bus
 from .child import run_json
 from .parts import require
-from .raw_service import RawService
+from .servers.bus import Bus
+from .servers.raw_service import RawService
 
 PEERS = Path(__file__).with_name("peers")
 

@@ -95,7 +95,7 @@ def test_scripts_install_nothing_without_hashes() -> None:
     [
         ("tests/harness/peers", "bun.lock"),
         ("tests/harness/peers/loaders", "bun.lock"),
-        ("tests/tools", "bun.lock"),
+        ("tests/addons/integrations/versions", "bun.lock"),
         ("benchmarks", "package-lock.json"),
     ],
 )

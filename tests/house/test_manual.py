@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.registry import FAMILIES, NAMES, load_command
-from harness import manual
+from harness.pages import manual
 from harness.parts import require
 
 pytestmark = pytest.mark.external

@@ -50,33 +50,33 @@ _STATUSES: Final = {
 
 # Line, and why it is not typed here.
 _UNTYPED: Final = {
-    "fw get smtp-password --copy": "needs a desktop; tests/entries has some",
+    "fw get smtp-password --copy": "needs a desktop; tests/cli/secrets has some",
     "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
     "fw import secrets.enc.yaml": "needs a sops file and its key; tests/migration/test_sops.py has both",
     "fw migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
     "aws iam put-role-policy": "needs an account at AWS",
-    "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/places runs it against a mock",
+    "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/platforms/places runs it against a mock",
     "docker run -it --init -v fw-data": "the same",
-    "fw run -- docker compose up": "needs a Docker engine; tests/places resolves the files with Compose",
+    "fw run -- docker compose up": "needs a Docker engine; tests/platforms/places resolves the files with Compose",
     "fw run -- docker build --secret": "needs a Docker engine",
-    "fw get API_TOKEN | gh secret set": "needs a GitHub repository; tests/places runs the page with a mock of gh",
+    "fw get API_TOKEN | gh secret set": "needs a GitHub repository; tests/platforms/places runs the page with a mock of gh",
     'ssh-keygen -q -t ed25519 -N "" -C ci': "the same",
     "fw team add ci ~/ci-key.pub": "the same",
     "gh secret set FW_TEAM_KEY": "the same",
     "rm ~/ci-key": "the same",
-    "fw run --sandbox": "installs from registries; tests/sandbox has mocks of them",
+    "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
     "fw vault backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
     "fw vault restore backup.age --key yubikey": "the same",
-    "fw protect ": "needs a person; tests/protection/test_command.py types",
-    "jq -r '.ways[]": "needs a protected secret; tests/protection/test_command.py has one",
+    "fw protect ": "needs a person; tests/middleware/protection/test_command.py types",
+    "jq -r '.ways[]": "needs a protected secret; tests/middleware/protection/test_command.py has one",
     "cut -d: -f3 value.txt": "the same",
     "age -d -i sheet.key": "the same",
-    "fw ssh ": "needs a server; tests/forwarding starts one",
-    "fw forward ": "needs a Docker engine; tests/forwarding uses bubblewrap instead",
-    "fw edit smtp-password": "needs a person; tests/entries/test_edit.py types",
-    "fw otp github": "needs an account; tests/entries/test_one_time.py has one",
+    "fw ssh ": "needs a server; tests/addons/forwarding starts one",
+    "fw forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
+    "fw edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
+    "fw otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
-    "an index; test_package.py installs the wheel, and tests/demo runs the demo",
+    "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",
     'uv tool install ".[cli]"': "installs from an index",
     'uv tool install --reinstall ".[cli]"': "installs from an index",
@@ -98,7 +98,7 @@ def _shell_blocks(page: Path) -> list[list[str]]:
     return [_lines(block) for block in re.findall(r"^```sh\n(?!#!)(.*?)^```", page.read_text(), re.M | re.S)]
 
 
-# tests/start follows the pages of *Start*, which need more than one project
+# tests/docs/start follows the pages of *Start*, which need more than one project
 _WITH_EXAMPLES = [page for page in PAGES if page.parent != ROOT / "docs" / "start" and _shell_blocks(page)]
 
 

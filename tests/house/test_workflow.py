@@ -1,4 +1,4 @@
-"""Rules for the GitHub workflows. tests/workflow runs the steps of the CI workflow."""
+"""Rules for the GitHub workflows. tests/platforms/workflow runs the steps of the CI workflow."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ from factorywager.matching.masker import MakeFinder, Masker, PurePythonFinder, f
 from factorywager.running.masking import LazyEngineFinder, MaskEngine, _make_filler
 from factorywager.testing.samples import ODD_TEXTS
 from harness.encoders import encoded
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 _ALPHABET = b"abcdeXY \n"
 _END = b"###"  # no value begins with it, so that no beginning of one is cut off

@@ -24,7 +24,7 @@ from factorywager.detection.names import is_setting
 from factorywager.errors import ArgumentValueError
 from factorywager.matching.logins import apply_secret_change
 from factorywager.matching.parts import MAX_SEPARATORS, MAX_TEXT_LENGTH, find_secret_parts
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 SECRET = "Vx8Rm2Kq9TzL"
 OTHER = "Nw4Bc7Yd1GhP"

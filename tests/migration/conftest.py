@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from factorywager.stores.vault.store import VaultStore
-from harness.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import GnomeKeyring
 from migration.workshop import Workshop
 
 

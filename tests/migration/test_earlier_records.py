@@ -17,7 +17,7 @@ from factorywager.model import Ref, Secret
 from factorywager.records.reader import SERVICE, JournalReader
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of
-from harness.repeats import stride
+from harness.plugin.repeats import stride
 from migration.version_1_3_8 import MOMENTS, Moment, leave, left_in_records, vault_of
 from migration.workshop import Workshop
 

@@ -36,10 +36,10 @@ from factorywager.system.files import exchange
 from factorywager.system.files.exchange import FileDraft
 from factorywager.system.files.reading import read_user_file
 from harness.forks import fork, status_of
-from harness.gnome_keyring import GnomeKeyring
+from harness.servers.gnome_keyring import GnomeKeyring
 from harness.work import counted
 from migration.workshop import NOW, Workshop, text
-from vault.workshop import VaultStore, terms
+from stores.vault.workshop import VaultStore, terms
 
 VALUES = {"ONE": "made up 1", "TWO": "made-up-2"}
 FILE = b"# first\r\nONE='made up 1'  # why\r\nTWO=made-up-2\r\n"

@@ -23,9 +23,9 @@ from factorywager.operations import checked
 from factorywager.system import files
 from harness.command_line import CommandLine
 from harness.forks import die_at_line, fork, status_of
-from harness.gnome_keyring import GnomeKeyring
-from harness.raw_service import bun_attributes
-from harness.repeats import often, stride
+from harness.plugin.repeats import often, stride
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.raw_service import bun_attributes
 from migration.workshop import Workshop, die_at, text
 
 KILLED = -signal.SIGKILL

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine
-from harness.gnome_keyring import GnomeKeyring
-from harness.raw_service import bun_attributes
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.raw_service import bun_attributes
 
 pytestmark = pytest.mark.external
 

@@ -1,4 +1,7 @@
-"""`fw import` of MCP configuration files.  The tests start each server as an agent would; see also tests/agents."""
+"""`fw import` of MCP configuration files.
+
+The tests start each server as an agent would; see also tests/addons/sandbox/agents.
+"""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
-from importing.workshop import OTHER, SECRET, import_files, read, read_manifest, run_env, write
+from migration.importing.workshop import OTHER, SECRET, import_files, read, read_manifest, run_env, write
 
 pytestmark = pytest.mark.external
 

@@ -20,7 +20,7 @@ from factorywager.testing.waiting import eventually
 from harness.command_line import CommandLine, replay_guide
 from harness.loaders import find_node
 from harness.parts import require
-from harness.ports import free_ports
+from harness.servers.ports import free_ports
 
 pytestmark = pytest.mark.long
 

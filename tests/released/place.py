@@ -17,11 +17,11 @@ from pathlib import Path
 
 import pytest
 
-from harness.bus import Bus
 from harness.command_line import Done
-from harness.gnome_keyring import GnomeKeyring
 from harness.parts import require
 from harness.preloaded import Preloaded
+from harness.servers.bus import Bus
+from harness.servers.gnome_keyring import GnomeKeyring
 
 from .checks import Line
 

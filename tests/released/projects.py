@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from harness.openbao import Development
+from harness.servers.openbao import Development
 
 from .checks import DATES, KEYRING, VALUES, Line
 from .filling import Filling

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 import pytest
 
+from addons.sync.machines import Machine, fill, held
 from factorywager.addons.sync import base
 from factorywager.errors import CorruptError, UnavailableError
 from factorywager.flow import Deadline
@@ -26,7 +27,6 @@ from factorywager.stores.vault import wire as formats
 from factorywager.stores.vault.engine import VaultEngine
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
-from sync.machines import Machine, fill, held
 
 from .sessions import RELEASES
 

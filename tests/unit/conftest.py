@@ -12,12 +12,12 @@ import pytest
 from factorywager.flow import Flow, asynchronous, blocking
 from factorywager.middleware import cache as module
 from harness.caller import Caller
-from harness.full_store import FullStore
-from harness.watched import Clock, Watched
+from harness.mocks.full_store import FullStore
+from harness.mocks.watched import Clock, Watched
 
 if TYPE_CHECKING:  # certificates and HTTP take 80 ms to import, which the other tests here need not wait for
     from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
-    from harness.web_server import Script, WebServer
+    from harness.servers.web_server import Script, WebServer
 
 DRIVERS: list[Callable[[Flow[Any]], Any]] = [blocking.run, lambda flow: asyncio.run(asynchronous.run(flow))]
 
@@ -60,7 +60,7 @@ def drive(run: Callable[[Flow[Any]], Any]) -> Callable[[HttpRequest], HttpRespon
 
 @pytest.fixture
 def serve() -> Iterator[Callable[..., WebServer]]:
-    from harness.web_server import WebServer
+    from harness.servers.web_server import WebServer
 
     with ExitStack() as stack:
 

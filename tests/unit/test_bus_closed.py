@@ -14,9 +14,9 @@ from factorywager.errors import UnavailableError
 from factorywager.flow import Deadline
 from factorywager.system.bus.blocking import BlockingBus
 from factorywager.system.bus.wire import conversation as dbus
-from harness.bus import Bus
 from harness.forks import fork, status_of
 from harness.process import PATIENCE
+from harness.servers.bus import Bus
 
 pytestmark = pytest.mark.external
 

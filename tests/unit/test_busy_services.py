@@ -17,8 +17,8 @@ from factorywager.stores.google.store import GoogleStore
 from factorywager.stores.infisical.store import InfisicalStore
 from factorywager.stores.onepassword.store import OnePasswordStore
 from factorywager.stores.store import Store
-from harness import azure, conjur, doppler, google, infisical, onepassword
-from harness.web_server import DELAY, WebServer
+from harness.mocks import azure, conjur, doppler, google, infisical, onepassword
+from harness.servers.web_server import DELAY, WebServer
 
 
 class Service(NamedTuple):

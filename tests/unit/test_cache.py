@@ -14,7 +14,7 @@ from factorywager.middleware import cache as module
 from factorywager.middleware.cache import Cache
 from factorywager.model import Ref
 from harness.caller import Caller
-from harness.watched import SERVICE, Clock, Watched
+from harness.mocks.watched import SERVICE, Clock, Watched
 
 
 def _cache(secrets: Caller) -> Cache:

@@ -16,8 +16,8 @@ from factorywager.middleware.cache import Cache
 from factorywager.model import Ref, Secret
 from factorywager.stores.store import Terms
 from harness.caller import in_threads
-from harness.repeats import often
-from harness.watched import SERVICE, Watched
+from harness.mocks.watched import SERVICE, Watched
+from harness.plugin.repeats import often
 
 
 @pytest.fixture

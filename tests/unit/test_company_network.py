@@ -14,8 +14,8 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.errors import StoreError
-from harness.proxy import Proxy
-from harness.web_server import Authority, WebServer
+from harness.servers.proxy import Proxy
+from harness.servers.web_server import Authority, WebServer
 
 
 class Company(NamedTuple):

@@ -24,9 +24,9 @@ from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.system.http import HttpClient, HttpRequest
 from harness.forks import fork, status_of
 from harness.process import eventually
+from harness.servers.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, Authority, Script, WebServer, ending
 from harness.timing import GRACE, under
 from harness.web_request import AMPLE, OK, SECRET, SHORT, flow, get, once, refused, says
-from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, Authority, Script, WebServer, ending
 
 # --- replies ------------------------------------------------------------------------------------------
 

@@ -12,9 +12,9 @@ from factorywager.errors import ArgumentValueError, PlatformError, UnavailableEr
 from factorywager.flow import blocking
 from factorywager.system.http import HttpClient
 from factorywager.system.http_network import find_proxy
-from harness.proxy import Proxy
+from harness.servers.proxy import Proxy
+from harness.servers.web_server import Authority, WebServer
 from harness.web_request import OK, flow, get, says
-from harness.web_server import Authority, WebServer
 
 HOST = "secrets.example"
 

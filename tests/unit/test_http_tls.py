@@ -11,8 +11,8 @@ import pytest
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
 from factorywager.flow import blocking
 from factorywager.system.http import HttpClient
+from harness.servers.web_server import Authority
 from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
-from harness.web_server import Authority
 
 
 def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:

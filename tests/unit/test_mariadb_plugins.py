@@ -1,6 +1,6 @@
 """The logins of MariaDB and MySQL, held against what their servers keep of passwords, and against a double of MySQL.
 
-`tests/rotation/test_mariadb.py` logs in at the real servers.
+`tests/addons/rotation/test_mariadb.py` logs in at the real servers.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from factorywager.errors import AuthenticationError, PlatformError, UnavailableE
 from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.process import PATIENCE
-from harness.web_server import Authority
+from harness.servers.web_server import Authority
 
 # As MariaDB 11.8.9 and MySQL 9.7.4 have made them.
 KEPT = {

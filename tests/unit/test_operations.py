@@ -27,7 +27,7 @@ from factorywager.operations import Operations
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import caller as kit
-from harness.full_store import FOREIGN, SERVICE, TOKEN, FullStore, Recorder, link
+from harness.mocks.full_store import FOREIGN, SERVICE, TOKEN, FullStore, Recorder, link
 
 
 def _made() -> Secret:

@@ -25,7 +25,7 @@ from factorywager.model import Ref
 from factorywager.model.operation import Verb
 from factorywager.operations import Operations
 from factorywager.testing import caller as kit
-from harness.full_store import SERVICE, TOKEN, FullStore, Recorder, link
+from harness.mocks.full_store import SERVICE, TOKEN, FullStore, Recorder, link
 
 # --- both facades ---------------------------------------------------------------------------------------
 

@@ -16,7 +16,7 @@ from factorywager.stores.secret_service import messages as api
 from factorywager.system.bus.wire import conversation as dbus
 from factorywager.system.bus.wire.conversation import Router
 from factorywager.system.bus.wire.received import MAX_MESSAGE_SIZE, IncomingMessage, MessageFramer
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 SIGNATURE = "a{o(oayays)}"
 

@@ -23,7 +23,7 @@ from factorywager.model.locked import LockedBuffer, Slab
 from harness.caller import in_threads
 from harness.child import run_python
 from harness.forks import fork, status_of
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 pytestmark = pytest.mark.external
 

@@ -1,4 +1,7 @@
-"""How TLS options combine.  The tests with real servers and clients are in tests/broker and tests/rotation."""
+"""How TLS options combine.
+
+The tests with real servers and clients are in tests/addons/broker and tests/addons/rotation.
+"""
 
 from __future__ import annotations
 

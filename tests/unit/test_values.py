@@ -25,7 +25,7 @@ from factorywager.system.bus.wire.message import (
     parse_type_signature,
 )
 from factorywager.system.bus.wire.received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
-from harness.repeats import often
+from harness.plugin.repeats import often
 
 MEBIBYTE = 1 << 20
 MOST_MEBIBYTES = 200  # that one message may cost, whatever is in it

@@ -57,7 +57,7 @@ found in the journals, and is resumed or undone. This is a complete rotation of 
         finally:
             writer.close()
 
-(tests/ledger/test_rotation.py runs this text, and kills it at every line.)
+(tests/records/test_rotation.py runs this text, and kills it at every line.)
 
 ======================  ==============================================================================
 `reader.JournalReader`  reads journals without the lock; `open_writer` takes the lock

@@ -1,7 +1,7 @@
 """The programs that load dotenv files, and how each one treats the environment.
 
-tests/loaders checks the rows against the real programs.  It does not run Wrangler or ``docker --env-file``, runs
-dotenvy only through uv, and takes `skips_local` for Ruby from the source of dotenv-rails.
+tests/migration/loaders checks the rows against the real programs.  It does not run Wrangler or ``docker --env-file``,
+runs dotenvy only through uv, and takes `skips_local` for Ruby from the source of dotenv-rails.
 """
 
 from __future__ import annotations

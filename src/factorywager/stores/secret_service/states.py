@@ -73,7 +73,8 @@ CONNECTION_TRANSITIONS: Final[Mapping[ConnectionState, Mapping[ConnectionEvent, 
 
 # Handshakes until a doubtful key is an error.  One in 256 is doubtful, so four in a row are one in four billion.
 MAX_HANDSHAKES: Final = 4
-# Attempts at a link.  A daemon that is being replaced is there again at the second (tests/daemons/test_life.py).
+# Attempts at a link.  A daemon that is being replaced is there again at the second
+# (tests/stores/secret_service/test_life.py).
 MAX_CONNECT_ATTEMPTS: Final = 2
 
 
@@ -130,7 +131,7 @@ RETRIES: Final[Mapping[FailureKind, RetryPolicy]] = {
 }
 
 # Reads by a known path before the entry is searched for: while others change the collection without end, every
-# attempt may meet new items.  Our choice; churn in tests/coherence rarely takes a second one.
+# attempt may meet new items.  Our choice; churn in tests/middleware/cache rarely takes a second one.
 MAX_KNOWN_READS: Final = 3
 # Listings of a service that changes while it is listed; the last one may lack an entry that moved meanwhile.
 MAX_LISTINGS: Final = 10

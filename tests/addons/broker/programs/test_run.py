@@ -1,0 +1,289 @@
+"""A command behind the broker: what it gets, what it can do with that, and what it is told."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.brokered import API, DATABASE, OTHER, PACKAGES, TOKEN, Shop
+from harness.parts import require
+from harness.servers.proxy import Proxy
+
+pytestmark = pytest.mark.external
+
+_PROGRAM = os.path.basename(sys.executable)
+_SHOW = ("sh", "-c", 'echo "$GITHUB_TOKEN,$STRIPE_KEY,$DATABASE_URL,$LOG_LEVEL"')
+_ASK = """\
+import os, urllib.error, urllib.request
+for path in ("user", "orgs"):
+    request = urllib.request.Request(f"https://api.example.test/{path}")
+    request.add_header("Authorization", "Bearer " + os.environ["GITHUB_TOKEN"])
+    try:
+        print(urllib.request.urlopen(request).read())
+    except urllib.error.HTTPError as error:
+        print(error)
+"""
+# A person's other terminal, which is not behind the broker.
+_OUTSIDE = "env -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
+_ELSEWHERE = f'elsewhere() {{ {_OUTSIDE} "{sys.executable}" -m factorywager "$@" >&2; }}\n'
+_GET = 'get() { curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" "https://api.example.test/$1"; echo; }\n'
+
+_LEASE = """
+[sources.lender]
+kind = "lease"
+command = ["sh", "lend"]
+[secrets.LENT]
+chain = [{ source = "lender", name = "token" }]
+requests = ["api.example.test/user"]
+"""
+_LENDER = """\
+echo "$1" >> steps
+if [ "$1" = obtain ]; then echo '{"values": {"token": "VALUE"}}'; fi
+"""
+
+
+def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
+    done = shop.behind(sys.executable, "-c", _ASK)
+    assert done.err.splitlines() == [
+        f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
+        f"{_PROGRAM} does not get DATABASE_URL, which has no rule; "
+        "run `fw rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
+        f"{_PROGRAM} is not sandboxed and can still read the store directly; add `--contain` to prevent that",
+    ]
+    assert done.out.decode().splitlines() == [
+        """b'{"login": "ada"}'""",
+        "HTTP Error 403: factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs; "
+        "to allow it, run: fw rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
+    ]
+    assert shop.services.seen == [("GET", API, "/user")]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("exceptions", ["localhost,.example.test", "*"])
+def test_no_proxy_spares_no_server_with_a_rule(shop: Shop, exceptions: str) -> None:
+    done = shop.behind("sh", "-c", f"{_GET}get user; echo $NO_PROXY", env={"NO_PROXY": exceptions})
+    answer, left = done.out.decode().split()[-2:]
+    assert answer == '"ada"}'
+    assert left.startswith("localhost")
+
+
+@pytest.mark.long
+def test_placeholders_are_new_and_values_without_a_rule_left_out(shop: Shop) -> None:
+    first, second = (shop.behind(*_SHOW).out.decode().strip().split(",") for _ in range(2))
+    token, key, database, level = first
+    assert (len(token), token[:4], database, level) == (len(TOKEN), "ghp_", "", "debug")
+    assert key.startswith("fw_stripe_key_")
+    assert {token, key}.isdisjoint([TOKEN, *second])  # they are new for each run
+    done = shop.behind(*_SHOW, options=["--give", "DATABASE_URL", "--except", "STRIPE_KEY"])
+    assert done.out.decode().strip().split(",")[1:3] == ["", DATABASE]
+    assert done.err == "sh gets a placeholder for GITHUB_TOKEN\n"
+
+
+@pytest.mark.long
+def test_a_new_rule_and_a_new_value_count_at_once(shop: Shop) -> None:
+    require("curl")
+    steps = """\
+get orgs
+sed -i 's|"GET api.example.test/user"|"GET api.example.test/user", "GET api.example.test/orgs"|' factorywager.toml
+get orgs
+elsewhere allow
+get orgs
+curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
+printf made-up | elsewhere set STRIPE_KEY
+curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
+"""
+    done = shop.behind("sh", "-c", _ELSEWHERE + _GET + steps)
+    lines = [line for line in done.out.decode().splitlines() if line and not line.startswith("to allow it")]
+    missing = "factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs"
+    assert lines == [
+        missing,
+        missing,  # nobody has allowed the changed file yet
+        '{"login": "ada"}',
+        "factorywager: STRIPE_KEY is not stored yet; run: fw set STRIPE_KEY",
+        '{"message": "Bad credentials"}',  # from the server, which has got this value
+    ], done.err
+
+
+@pytest.mark.long
+def test_a_rotated_credential_counts_after_the_first_refusal_of_the_server(shop: Shop) -> None:
+    require("curl")
+    shop.services.value = "ghp_" + "Rotated7Q2" * 3 + "aZ93kQ"
+    steps = f"printf {shop.services.value} | elsewhere set github-token\nget user\nget user\n"
+    done = shop.behind("sh", "-c", _ELSEWHERE + _GET + steps)
+    assert done.out.decode().split("\n")[:2] == ['{"message": "Bad credentials"}', '{"login": "ada"}'], done.err
+
+
+@pytest.mark.long
+def test_the_audit_log_has_every_use_and_no_value(shop: Shop) -> None:
+    require("curl")
+    assert shop("audit", "on").status == 0
+    shop.behind("sh", "-c", _GET + "get user; get user; get orgs")
+    shown = shop("audit", "show").out.decode()
+    assert "use        shop/github-token" in shown
+    assert "run sh (api.example.test, 2 requests)" in shown
+    assert shop("audit", "verify").status == 0
+    state = [path.read_bytes() for path in Path(os.environ["HOME"]).rglob("*") if path.is_file()]
+    assert not [True for each in state if TOKEN.encode() in each]
+
+
+@pytest.mark.long
+def test_commands_that_give_or_decide_are_refused_behind_the_broker(shop: Shop) -> None:
+    script = f"""
+for line in "get github-token" "export --secrets" "inject x" "allow" "rule add GITHUB_TOKEN api.example.test"; do
+  "{sys.executable}" -m factorywager $line
+  echo "$?"
+done
+"{sys.executable}" -m factorywager run printenv GITHUB_TOKEN
+"{sys.executable}" -m factorywager run --broker true
+"""
+    done = shop.behind("sh", "-c", script)
+    *statuses, inner = done.out.decode().split()
+    assert len(set(statuses)) == 1
+    assert (inner[:4], inner == TOKEN) == ("ghp_", False)
+    assert "error: `fw get` is disabled under `fw run --broker` because it would reveal secrets\n" in done.err
+    assert "error: `fw rule add` is disabled under `fw run --broker`\n" in done.err
+    assert "so the command inherits its placeholders" in done.err
+    assert "error: already running under `fw run --broker`\n" in done.err
+
+
+@pytest.mark.long
+def test_it_works_beside_the_other_options(shop: Shop) -> None:
+    (shop.directory / ".env.more").write_text(
+        "SECRET_KEY=made_up_9Tr4Ew2Qa8\nPORT=80\nOTHER=fw://shop/database-url\nMORE=fw://shop/database-url\n"
+    )
+    file = shop.directory / "factorywager.toml"
+    file.write_text(f'{file.read_text()}[secrets.FILED]\nname = "github-token"\nas = {{}}\nrequests = ["{API}"]\n')
+    assert shop("allow").status == 0
+    show = 'echo "$GITHUB_TOKEN,$SECRET_KEY,$PORT,$OTHER,$MORE,$(cat "$FILED")"'
+    options = ["--env-file", ".env.more", "--give", "MORE", "--mask"]
+    done = shop.behind("sh", "-c", show, options=options)
+    token, *others, filed = done.out.decode().strip().split(",")
+    assert (token[:4], filed[:4], others) == ("ghp_", "ghp_", ["", "80", "", "[masked:MORE]"]), done.err
+    assert TOKEN not in (token, filed)
+    assert "sh does not get DATABASE_URL, OTHER and SECRET_KEY, which have no rule" in done.err
+    file.write_text(file.read_text().replace(f'requests = ["{API}"]\n', ""))
+    assert shop("allow").status == 0
+    assert shop.behind("sh", "-c", 'cat "$FILED"', options=["--give", "FILED"]).out.decode() == TOKEN
+
+
+@pytest.mark.long
+def test_only_a_value_that_the_command_holds_restarts_it(shop: Shop) -> None:
+    script = """
+echo started >> starts
+if [ "$DATABASE_URL" = made-up ]; then exit; fi
+printf rotated | elsewhere set github-token
+printf made-up | elsewhere set database-url
+exec tail -f /dev/null
+"""
+    done = shop.behind("sh", "-c", _ELSEWHERE + script, options=["--watch", "--give", "DATABASE_URL"])
+    assert done.status == 0, done.err
+    assert (shop.directory / "starts").read_text() == "started\nstarted\n"
+
+
+@pytest.mark.long
+def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
+    require("curl")
+    file = shop.directory / "factorywager.toml"
+    file.write_text(file.read_text() + f'[agents]\nothers = "refuse"\nhosts = ["{PACKAGES}"]\n')
+    assert shop("allow").status == 0
+    script = "".join(f"curl -sS https://{name}/user; echo; " for name in (API, PACKAGES, OTHER))
+    done = shop.behind("sh", "-c", script)
+    reached = '{"message": "Bad credentials"}'
+    assert done.out.decode().split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
+    assert f"fw rule add --host {OTHER}" in shop("rule", "list").err
+
+
+@pytest.mark.long
+def test_a_lease_is_for_requests_too(shop: Shop) -> None:
+    (shop.directory / "lend").write_text(_LENDER.replace("VALUE", TOKEN))
+    file = shop.directory / "factorywager.toml"
+    file.write_text(file.read_text() + _LEASE)
+    assert shop("allow").status == 0
+    done = shop.behind(sys.executable, "-c", _ASK.replace("GITHUB_TOKEN", "LENT"))
+    assert done.out.startswith(b"""b'{"login": "ada"}'"""), done.err
+    assert (shop.directory / "steps").read_text() == "obtain\nrevoke\n"
+
+
+@pytest.mark.long
+def test_a_lease_that_ends_is_replaced_beside_the_command(shop: Shop) -> None:
+    """The issuer renews nothing, and its first value is one that the server does not know."""
+    lend = """\
+echo "$1" >> steps
+case $1 in
+obtain)
+  [ -e second ] && echo '{"values": {"token": "VALUE"}}' && exit
+  [ -e first ] && touch second && exit 3
+  touch first && echo '{"values": {"token": "made-up-first-value"}, "seconds": 1}' ;;
+renew) exit 1 ;;
+esac
+"""
+    (shop.directory / "lend").write_text(lend.replace("VALUE", TOKEN))
+    file = shop.directory / "factorywager.toml"
+    file.write_text(file.read_text() + _LEASE)
+    assert shop("allow").status == 0
+    wait = "until get user | tee /dev/stderr | grep ada; do sleep 0.1; done"
+    done = shop.behind("sh", "-c", _GET.replace("GITHUB_TOKEN", "LENT") + wait)
+    assert done.out == b'{"login": "ada"}\n', done.err
+    assert "Bad credentials" in done.err
+    assert "is about to expire" in done.err
+    steps = (shop.directory / "steps").read_text().split()
+    assert steps == ["obtain", "renew", "obtain", "revoke", "obtain", "revoke", "revoke"]  # the second one fails
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("variable", ["https_proxy", "ALL_PROXY"])
+def test_a_company_s_proxy_stays_the_way_out(shop: Shop, variable: str) -> None:
+    proxy = Proxy(shop.places.pop(API))
+    shop.places["proxy.example.test"] = proxy.port
+    try:
+        done = shop.behind(sys.executable, "-c", _ASK, env={variable: "http://ada:made-up@proxy.example.test:443"})
+    finally:
+        proxy.stop()
+    assert done.out.startswith(b"""b'{"login": "ada"}'"""), done
+    assert (proxy.asked, proxy.accounts) == ([f"{API}:443"], ["ada:made-up"])
+
+
+@pytest.mark.long
+def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
+    bundle = str(shop.services.authority.file)
+    env = {"MADE_UP_API_KEY": "made_up_9Tr4Ew2Qa8", "CURL_CA_BUNDLE": "/nowhere.pem", "OF_A_TOOL": bundle}
+    show = "import json, os; print(json.dumps(dict(os.environ)))"
+    done = shop.behind(sys.executable, "-c", show, env=env)
+    assert (
+        f"warning: {_PROGRAM} inherits MADE_UP_API_KEY from this shell; add `--except MADE_UP_API_KEY` to hide it"
+        in done.err
+    )
+    assert "warning: cannot read any certificate from /nowhere.pem (set in CURL_CA_BUNDLE)" in done.err
+    got = json.loads(done.out)
+    assert got["OF_A_TOOL"] == got["CURL_CA_BUNDLE"] == got["SSL_CERT_FILE"] != bundle
+    again = shop.behind(sys.executable, "-c", show, env=env)
+    assert again.err == ""  # a program that starts others is told once
+
+
+@pytest.mark.parametrize(
+    ("options", "said"),
+    [
+        (["--broker", "--give", "NOWHERE"], "error: unknown variable in --give: NOWHERE"),
+        (
+            ["--broker", "--give", "DB_URL"],
+            "error: unknown variable in --give: DB_URL\nhint: did you mean DATABASE_URL?",
+        ),
+        (["--give", "DATABASE_URL"], "error: --give requires --broker"),
+        (["--contain"], "error: --contain requires --broker"),
+    ],
+)
+def test_options_that_make_no_sense_are_refused(shop: Shop, options: list[str], said: str) -> None:
+    done = shop("run", *options, "true")
+    assert (done.status, done.out) == (2, b"")
+    assert done.err.startswith(said)
+
+
+def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> None:
+    assert shop("deny").status == 0
+    done = shop.behind("true")
+    assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
+    assert done.status != 0

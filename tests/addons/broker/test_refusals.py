@@ -1,0 +1,186 @@
+"""The words and the form of each refusal, and that what was missing works once it is there."""
+
+from __future__ import annotations
+
+import json
+import socket
+import ssl
+from collections.abc import Callable
+
+import pytest
+
+from factorywager.addons.broker.certificates import CertificateAuthority
+from harness.servers.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, ending
+
+from .conftest import OTHER
+from .running import API, MARK, Running, credential
+from .upstream import Upstream
+
+KEY = {"X-Api-Key": MARK}
+AWS = "the broker cannot re-sign this kind of AWS request; use a lease with --give instead"
+SIGNED = f"AWS4-HMAC-SHA256 Credential={MARK}/20261222/eu-central-1/s3/aws4_request, SignedHeaders=host, Signature=0"
+TWO_WAYS = "the URL path is ambiguous, so it cannot be checked against the rules"
+
+
+@pytest.mark.parametrize(
+    ("rules", "request_", "headers", "words", "missing"),
+    [
+        pytest.param(
+            ["GET api.example.test/user"], "POST /v1/customers", KEY,
+            "no rule allows API_TOKEN in this request: POST api.example.test/v1/customers",
+            "'POST api.example.test/v1/customers'", id="no rule",
+        ),
+        pytest.param(
+            ["GET api.example.test/user"], "GET /map?key=" + MARK, {},
+            "no rule allows API_TOKEN in this request: GET api.example.test/map?key",
+            "'GET api.example.test/map?key'", id="no rule for the parameter",
+        ),
+        pytest.param(
+            ["GET api.example.test/user"], "GET /acme/app.git/info/refs?service=git-upload-pack", KEY,
+            "no rule allows API_TOKEN in this request: GET api.example.test/acme/app.git/info/refs",
+            "'api.example.test/acme/app.git/**'", id="git",
+        ),
+        pytest.param(
+            ["POST api.example.test"], "GET /a%5Cb", KEY,
+            "no rule allows API_TOKEN in this request: GET api.example.test",
+            "'GET api.example.test'", id="a path that no rule can name",
+        ),
+        pytest.param([API], "GET /user", {"Cookie": f"a={MARK}"},
+                     "API_TOKEN cannot be sent in the cookie header", None, id="cookie"),
+        pytest.param([API], "GET /user", {"User-Agent": MARK},
+                     "API_TOKEN cannot be sent in the user-agent header", None, id="user agent"),
+        pytest.param([API], f"GET /bot{MARK}/send", {},
+                     "no rule allows API_TOKEN in this request: GET api.example.test/bot{secret}/send",
+                     "'GET api.example.test/bot{secret}/send'", id="path"),
+        pytest.param([API], f"GET /user?{MARK}=1", {},
+                     "API_TOKEN cannot be sent in a query parameter name", None, id="parameter's name"),
+        pytest.param(["GET api.example.test/user/*"], "GET /user/../admin", KEY, TWO_WAYS, None, id="dots"),
+        pytest.param(["GET api.example.test/user/*"], "GET /user/a%252fb", KEY, TWO_WAYS, None, id="encoded twice"),
+        pytest.param(
+            ["GET api.example.test/user/*"], "GET /user/a%2fb", KEY,
+            "no rule allows API_TOKEN in this request: GET api.example.test/user/a%2fb",
+            "'GET api.example.test/user/a%2fb'", id="encoded slash",
+        ),
+        pytest.param(["GET api.example.test/user/**"], "GET /user//a", KEY, TWO_WAYS, None, id="two slashes"),
+        pytest.param([API], "GET /", {"Authorization": SIGNED}, AWS, None, id="AWS"),
+        pytest.param([API], f"GET /?X-Amz-Credential={MARK}%2F2026&X-Amz-Signature=0", {}, AWS, None, id="AWS's URL"),
+    ],
+)  # fmt: skip
+def test_a_refusal_says_why_and_what_allows_the_request(
+    rules: list[str],
+    request_: str,
+    headers: dict[str, str],
+    words: str,
+    missing: str | None,
+    started: Callable[..., Running],
+    upstream: Upstream,
+) -> None:
+    method, path = request_.split(" ")
+    answer = started(credential(*rules)).ask(method, path, headers)
+    lines = [f"factorywager: {words}"]
+    if missing is not None:
+        lines.append(f"to allow it, run: fw rule add API_TOKEN {missing}")
+    assert (answer.status, answer.reason) == (403, "; ".join(lines))
+    assert answer.headers["X-FactoryWager"] == "refused"
+    assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
+    assert answer.body.decode().splitlines() == lines
+    assert not upstream.seen
+
+
+def test_a_client_that_takes_json_gets_the_sentence_where_it_looks(started: Callable[..., Running]) -> None:
+    answer = started(credential(API, value=None)).ask("GET", "/", {**KEY, "Accept": "application/vnd.github+json"})
+    text = "factorywager: API_TOKEN is not stored yet; run: fw set API_TOKEN"
+    assert json.loads(answer.body) == {"message": text, "error": {"message": text}}
+    assert answer.headers["Content-Type"] == "application/json"
+
+
+@pytest.mark.parametrize(
+    "before", [credential(API, value=None), credential("POST api.example.test")], ids=["value", "rule"]
+)
+def test_a_request_works_as_soon_as_what_was_missing_is_there(before: object, started: Callable[..., Running]) -> None:
+    running = started(before)
+    assert running.ask("GET", "/user", KEY).status == 403
+    running.known.after = [credential(API)]
+    assert running.ask("GET", "/user", KEY).status == 200
+
+
+def test_a_path_that_can_be_read_in_two_ways_needs_a_rule_without_a_path(running: Running) -> None:
+    assert running.ask("GET", "/projects/acme%2Fapp", KEY).status == 200
+
+
+@pytest.mark.parametrize("host", [OTHER, f"{API}:444", f"{API}."])
+def test_a_request_for_another_host_is_misdirected(host: str, running: Running) -> None:
+    answer = running.ask("GET", "/user", {**KEY, "Host": host})
+    assert (answer.status, answer.reason) == (
+        421,
+        f"factorywager: the request's host does not match this connection, which is to {API}",
+    )
+
+
+def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Callable[..., Running]) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+    running = started(credential(API), places={(API, 443): port, (OTHER, 443): port})
+    answer = running.ask("GET", "/user", KEY)
+    assert (answer.status, answer.reason) == (502, f"factorywager: cannot connect to {API}: connection refused")
+    with pytest.raises(OSError, match=f"502 factorywager: cannot connect to {OTHER}: connection refused"):
+        running.ask("GET", "/user", host=OTHER)
+    with pytest.raises(OSError, match=r"absent\.example.test:443 is not in the list of reachable servers"):
+        running.ask("GET", "/user", host="absent.example.test")
+
+
+@pytest.mark.parametrize(
+    ("last", "words"),
+    [
+        pytest.param(b"", f"{API} closed the connection", id="killed"),
+        pytest.param(CLOSE_NOTIFY, f"{API} closed the connection", id="close_notify"),
+        pytest.param(HANDSHAKE_FAILURE, f"TLS connection to {API} failed: ", id="handshake_failure"),
+    ],
+)
+def test_an_ended_handshake_is_told_from_a_refused_one(
+    started: Callable[..., Running], last: bytes, words: str
+) -> None:
+    with ending(last) as port:
+        answer = started(credential(API), places={(API, 443): port}).ask("GET", "/user", KEY)
+    assert answer.status == 502
+    assert answer.reason.startswith(f"factorywager: {words}")
+
+
+def test_a_certificate_is_always_verified(started: Callable[..., Running], upstream: Upstream) -> None:
+    answer = started(credential(API), trusted=CertificateAuthority().pem).ask("GET", "/user", KEY)
+    assert answer.status == 502
+    assert answer.reason.startswith(f"factorywager: the certificate of {API} is not trusted: ")
+    wrong = started(credential(API, "wrong.example.test"), places={("wrong.example.test", 443): upstream.port})
+    assert "is not trusted: hostname mismatch" in wrong.ask("GET", "/", KEY, host="wrong.example.test").reason
+
+
+def test_a_server_that_wants_a_client_certificate_is_named(started: Callable[..., Running]) -> None:
+    authority = CertificateAuthority()
+    context = authority.context(API)
+    context.load_verify_locations(cadata=authority.pem)
+    context.verify_mode = ssl.CERT_REQUIRED
+    upstream = Upstream({API: context})
+    try:
+        running = started(credential(API), places={(API, 443): upstream.port}, trusted=authority.pem)
+        assert running.ask("GET", "/").reason.endswith(f"{API} closed the connection: certificate required")
+    finally:
+        upstream.stop()
+
+
+def test_who_does_not_know_the_password_gets_nothing_and_may_ask_again(running: Running, upstream: Upstream) -> None:
+    client = running.client()
+    client.set_tunnel(API, 443, {"Proxy-Authorization": "Basic Znc6d3Jvbmc="})
+    with pytest.raises(OSError, match="407"):
+        client.request("GET", "/user", headers=KEY)
+    with socket.create_connection(("127.0.0.1", running.port)) as asked:
+        lines = asked.makefile("rb")
+        for login, status in (("", b"407"), ("Proxy-Authorization: Basic !\r\n", b"407"),
+                              (f"Proxy-Authorization: {running.login}\r\n", b"200")):  # fmt: skip
+            asked.sendall(f"CONNECT {API}:443 HTTP/1.1\r\nHost: {API}:443\r\n{login}\r\n".encode())
+            assert lines.readline().split()[1] == status
+            length = 0
+            while (line := lines.readline()) != b"\r\n":
+                if line.lower().startswith(b"content-length:"):
+                    length = int(line[15:])
+            lines.read(length)
+    assert upstream.connections == 0

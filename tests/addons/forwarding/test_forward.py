@@ -1,0 +1,358 @@
+"""`fw forward`, and what the other side can read. Bubblewrap stands in for Docker."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import signal
+import socket
+import sys
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from addons.forwarding.conftest import LOGIN, MANIFEST, PASSWORD, TOKEN, Machines
+from factorywager.blocking import Secrets
+from factorywager.cli.main import run_line
+from factorywager.cli.output import Output
+from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, UnavailableError
+from factorywager.model.ref import HELPERS
+from factorywager.stores.forwarded.protocol import MAX_REQUEST
+from factorywager.system.sockets import dial_unix
+from harness import team
+from harness.command_line import CommandLine
+from harness.parts import require
+from harness.process import eventually
+
+pytestmark = pytest.mark.long
+
+Serve = Callable[..., CommandLine]
+
+
+@pytest.fixture
+def path() -> Iterator[Path]:
+    """A socket's path; those below pytest's directories can be too long."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        yield Path(directory, "mount", "socket")
+
+
+@pytest.fixture
+def serve(machines: Machines, path: Path) -> Serve:
+    """Start `fw forward` with these options, and return the command line of the other side."""
+
+    def start(*options: str) -> CommandLine:
+        machines.start("forward", *options, str(path.parent), "sh", "-c", "echo ready; exec cat").wait_for_line("ready")
+        there = CommandLine(machines.checkout)
+        there.env = {name: value for name, value in there.env.items() if not name.startswith(("XDG_", "FACTORYWAGER_"))}
+        there.env |= {**machines.variables, "FACTORYWAGER_SOCKET": str(path)}
+        return there
+
+    return start
+
+
+def test_a_container_reads_through_the_mounted_directory(machines: Machines, path: Path) -> None:
+    container = [*require("bwrap"), "--unshare-all", "--ro-bind", "/", "/", "--dev", "/dev"]
+    container += ["--tmpfs", machines.here.env["HOME"], "--tmpfs", "/run", "--ro-bind", str(path.parent), "/run/fw"]
+    container += ["--chdir", str(machines.checkout), "--setenv", "FACTORYWAGER_SOCKET", "/run/fw/socket"]
+    inside = [sys.executable, "-m", "factorywager", "run", "sh", "-c", "echo $API_TOKEN; exit 9"]
+    done = machines.here("forward", str(path.parent), *container, *inside)
+    assert (done.status, done.out.decode()) == (9, f"{TOKEN}\n"), done.err
+    assert list(path.parent.iterdir()) == []
+
+
+def test_without_a_command_it_serves_until_ctrl_c(machines: Machines, path: Path) -> None:
+    path.parent.mkdir(0o700)
+    with socket.socket(socket.AF_UNIX) as stale:
+        stale.bind(str(path))
+    process = machines.start("forward", str(path.parent))
+    eventually(lambda: "Ctrl-C" in "".join(process.errors), "it serves", within=60)
+    assert machines.here("forward", str(path.parent), "true").status == 12
+    assert machines.here("get", "API_TOKEN", env={"FACTORYWAGER_SOCKET": str(path)}).out == f"{TOKEN}\n".encode()
+    process.send(signal.SIGINT)
+    assert (process.wait(), path.exists()) == (0, False)
+
+
+def test_mistakes_are_reported_before_anything_runs(machines: Machines, path: Path) -> None:
+    for options, status in ((("--only", "NOPE"), 2), (("--secret", "nope"), 3), (("--json",), 2)):
+        assert machines.here("forward", *options, str(path.parent), "echo", "ran").status == status
+    assert machines.here("forward", str(path.parent), "no-such-command").status == 127
+    path.parent.chmod(0o755)
+    assert machines.here("forward", str(path.parent), "true").status == 4
+
+
+def test_only_the_chosen_secrets_are_served(machines: Machines, serve: Serve) -> None:
+    machines.store("com.factorywager.cli", {"shared": LOGIN, "private": PASSWORD})
+    there = serve("--only", "API_TOKEN", "--secret", "shared")
+    assert there("run", "--only", "API_TOKEN", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
+    assert there("get", "shared").out.decode() == f"{LOGIN}\n"
+    for words in (("run", "true"), ("get", "DB_PASSWORD"), ("get", "private"), ("get", "fw://com.example.other/x")):
+        done = there(*words)
+        assert (done.status, done.out, "not forwarded" in done.err) == (4, b"", True), done.err
+    listed = there("list", "--all", "--show").out.decode()
+    assert (TOKEN in listed, LOGIN in listed, PASSWORD in listed) == (True, True, False)
+
+
+def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) -> None:
+    there = serve()
+    there.env["FACTORYWAGER_OFFLINE"] = "8h"
+    (machines.checkout / "more.env").write_text("OTHER_TOKEN=madeUpZ9y8X7w6V5u4T3s2R1\n")
+    writes = [("set", "API_TOKEN"), ("delete", "API_TOKEN", "--yes"), ("rename", "API_TOKEN", "other")]
+    for words in (
+        *writes,
+        ("migrate", "more.env", "--all"),
+        ("import", "more.env", "--yes"),
+        ("purge", "API_TOKEN", "--yes"),
+    ):
+        done = there(*words, stdin=b"made-up-value")
+        assert (done.status, "read-only" in done.err) == (4, True), (words, done.err)
+    assert there("run", "true").status == 0
+    assert there("doctor").status == 0
+    assert machines.list_leaks() == []
+
+
+def test_values_from_every_kind_of_source_arrive(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(
+        MANIFEST
+        + """
+        SHARED = { from = "fw://com.factorywager.cli/shared" }
+        LINKED = {}
+        PART = { name = "document", field = "/a" }
+        INNER = { deliver = "never" }
+        URL = { compose = "db://${INNER}@host" }
+        FETCHED = { chain = ["tool"] }
+
+        [sources.tool]
+        kind = "command"
+        command = ["cat", "only-here"]
+        """
+    )
+    (machines.here.directory / "only-here").write_text("fetched")
+    machines.store("com.factorywager.cli", {"shared": LOGIN})
+    link, document = "fw://com.factorywager.cli/shared", '{"a": "part", "b": "rest"}'
+    machines.store("com.example.shop", {"linked": link, "document": document, "inner": "inner"})
+    allowed = machines.here("allow")
+    assert allowed.status == 0, allowed.err
+    there = serve()
+    done = there("run", "printenv", "SHARED", "LINKED", "PART", "URL", "FETCHED")
+    assert done.out.decode().split() == [LOGIN, LOGIN, "part", "db://inner@host", "fetched"], done.err
+    assert there("get", "LINKED").out.decode() == f"{LOGIN}\n"
+    assert [there("get", f"fw://com.example.shop/{name}").status for name in ("inner", "document")] == [4, 4]
+
+
+def test_an_imported_project_works_under_another_name(machines: Machines, serve: Serve) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / ".env").write_text(f"PORT=3000\nSTRIPE_SECRET_KEY={TOKEN}\n")
+    assert machines.here("import", "--no-input").status == 0
+    shutil.copy(here / "factorywager.toml", machines.checkout)
+    there = serve()
+    assert there("run", "printenv", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
+    shutil.copy(here / ".env", machines.checkout)
+    assert there("run", "printenv", "STRIPE_SECRET_KEY", "PORT").out.decode() == f"{TOKEN}\n3000\n"
+    assert there("get", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
+
+
+def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
+    team.begin(machines.here)
+    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
+    there = serve()
+    assert [there(*words, "OURS").out.decode() for words in (("get",), ("run", "printenv"))] == [f"{LOGIN}\n"] * 2
+    assert machines.list_leaks() == []
+
+
+def import_mode_files(machines: Machines) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (here / ".env.local").write_text(f"STRIPE_KEY={TOKEN}\n")
+    (here / ".env.production").write_text(f"STRIPE_KEY={LOGIN}\n")
+    assert machines.here("import", "--no-input", ".env.local", ".env.production").status == 0
+    shutil.copy(here / "factorywager.toml", machines.checkout)
+
+
+def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve, path: Path) -> None:
+    import_mode_files(machines)
+    said = machines.here("forward", str(path.parent), "true").err
+    assert said.splitlines() == ["Forwarding STRIPE_KEY.", "Not forwarded: STRIPE_KEY (profile production)."]
+    there = serve()
+    done = there("get", "STRIPE_KEY", env={"FACTORYWAGER_PROFILE": "production"})
+    assert (done.status != 0, done.out) == (True, b""), done.err
+    assert LOGIN not in there("list", "--all", "--show").out.decode()
+    assert there("run", "printenv", "STRIPE_KEY").out.decode() == f"{TOKEN}\n"
+    shutil.copytree(machines.here.directory, machines.checkout, dirs_exist_ok=True)  # as in a bind mount
+    done = there("run", "env")
+    assert (done.status, TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (0, True, False), done.err
+    assert "fw setup" not in done.err
+    done = there("run", "--profile", "production", "true")
+    assert (done.status, "not forwarded" in done.err) == (4, True), done.err
+
+
+def test_a_profile_of_a_mode_file_is_forwarded_on_request(machines: Machines, serve: Serve) -> None:
+    import_mode_files(machines)
+    there = serve("--profile", "production")
+    assert there("run", "--profile", "production", "printenv", "STRIPE_KEY").out.decode() == f"{LOGIN}\n"
+
+
+def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serve) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / "package.json").write_text('{"workspaces": ["apps/*"]}')
+    for app, value in (("web", TOKEN), ("api", LOGIN)):
+        (here / "apps" / app).mkdir(parents=True)
+        (here / "apps" / app / "package.json").write_text('{"dependencies": {"next": "15"}}')
+        (here / "apps" / app / ".env").write_text(f"API_TOKEN={value}\n")
+    assert machines.here.shell("git init -q && fw import --no-input apps/*/.env").status == 0
+    shutil.copytree(here, machines.checkout, dirs_exist_ok=True)
+    there = serve()
+    done = there("run", "env")
+    assert (TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (True, True), done.err
+    there.directory /= "apps/api"
+    assert there("get", "API_TOKEN").out.decode() == f"{LOGIN}\n"
+
+
+def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
+    second = path.parent.with_name("second")
+    inner = f"FACTORYWAGER_SOCKET={second}/socket; fw get API_TOKEN; fw get fw://com.example.shop/db-password"
+    done = serve()("forward", str(second), "sh", "-c", inner)
+    assert done.out.decode().split() == [TOKEN, PASSWORD], done.err
+
+
+def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
+    team.begin(machines.here)
+    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
+    there = serve()
+    commit = "git add -A && git -c user.name=n -c user.email=e commit -qm message"
+    done = there.shell(f"git init -q && fw scan --install-hook && {commit}")
+    assert done.status == 0, done.err
+    for words in (("scan", "."), ("prove", "."), ("list",), ("status",)):
+        done = there(*words)
+        assert done.status == 0, (words, done.err)
+    assert machines.list_leaks() == []
+    for name in ("API_TOKEN", "OURS"):
+        done = there.shell(f"fw get {name} > leak.txt; {commit}")
+        assert (done.status, name in done.err) == (1, True), done.err
+    done = there.shell(f"fw get API_TOKEN >> leak.txt; {commit} --no-verify; fw scan .")
+    assert done.err.count("replace it on the machine that forwards it") == 2, done.err
+
+
+def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines, serve: Serve) -> None:
+    machines.store(HELPERS, {"git:https://u@laptop.example": LOGIN})
+    there = serve("--secret", "git:https://laptop.example")
+    (machines.home / ".git-credentials").write_text("https://u:madeUpServerLogin7@server.example\n")
+    script = """
+        set -e; git config --global credential.helper store; fw integrate git >&2
+        for host in server laptop; do
+            login=$(printf 'protocol=https\\nhost=%s.example\\n' $host | git credential fill)
+            echo "$login" | grep password; echo "$login" | git credential approve
+        done
+        fw get API_TOKEN > leak.txt; echo madeUpServerLogin7 > own.txt
+        fw scan . --write-baseline ../baseline.json >&2; fw prove . --json > ../report.json || true
+        fw prove --verify ../report.json; fw integrate git --undo >&2
+    """
+    done = there.shell(script)
+    assert (done.status, done.out.decode().split()) == (0, ["password=madeUpServerLogin7", f"password={LOGIN}"]), done
+    assert "read-only" not in done.err
+    assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2
+
+
+def test_a_project_takes_one_request(
+    machines: Machines, serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    serve()
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    monkeypatch.chdir(machines.checkout)
+    with patch("factorywager.stores.forwarded.store.dial_unix", wraps=dial_unix) as dial:
+        assert run_line(["export"], Output(), False) == 0
+    assert dial.call_count == 1
+
+
+def test_reads_and_refusals_are_audited_locally(machines: Machines, serve: Serve) -> None:
+    def read_log() -> list[str]:
+        return [line for line in machines.here("audit", "export", "ecs").out.decode().splitlines() if "forward" in line]
+
+    assert machines.here("audit", "on").status == 0
+    there = serve()
+    before = len(read_log())
+    there("run", "true")
+    there("get", "fw://com.example.other/x")
+    read, refused = read_log()[before:]
+    assert "api-token" in read
+    assert "com.example.other" in refused
+    assert "ACCESS_DENIED" in refused
+
+
+def test_bad_clients_neither_crash_nor_block_the_server(serve: Serve, path: Path) -> None:
+    def connect() -> socket.socket:
+        connection = stack.enter_context(socket.socket(socket.AF_UNIX))
+        connection.settimeout(20)
+        connection.connect(str(path))
+        return connection
+
+    there = serve()
+    get = b'{"version": 1, "op": "get", "service": %b, "names": %b}'
+    bad = [b"", b"\xff", b"[]", b"[" * 100_000, b'{"version": 2}', b'{"version": 1, "op": "set"}', b"x" * MAX_REQUEST]
+    with ExitStack() as stack:
+        for _ in range(200):
+            connect()
+        connect().sendall(b'{"version"')
+        for request in (*bad, get % (b"1", b"[]"), get % (b'"s"', b"[[]]"), get % (b'"s"', b"null")):
+            connection = connect()
+            connection.sendall(request + b"\n" * (len(request) < MAX_REQUEST))
+            assert "error" in json.loads(connection.recv(4096)), request[:50]
+        connect().sendall(get % (b'"\\ud800"', b'["", "\\u0000"]') + b"\n")
+        assert there("get", "API_TOKEN").out.decode() == f"{TOKEN}\n"
+
+
+def test_the_library_tells_missing_from_refused(serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    serve("--except", "DB_PASSWORD")
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    with Secrets() as secrets:
+        assert secrets.get("com.example.shop", "optional") is None
+        assert [info.name for info in secrets.list()] == ["api-token"]
+        with pytest.raises(AccessDeniedError, match="not forwarded"):
+            secrets.get("com.example.shop", "db-password")
+
+
+def test_a_silent_or_stale_socket_is_an_error(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path.parent.mkdir()
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    with socket.socket(socket.AF_UNIX) as listener, Secrets(timeout=0.05) as secrets:
+        listener.bind(str(path))
+        with pytest.raises(UnavailableError, match="has ended"):
+            secrets.get("com.example.shop", "api-token")
+        listener.listen()
+        with pytest.raises(DeadlineError):
+            secrets.get("com.example.shop", "api-token")
+
+
+@pytest.mark.parametrize(
+    ("response", "error", "text"),
+    [
+        (b'{"version": 2}\n', UnavailableError, "another version"),
+        (b'{"version": 1, "values": {"x": 1}}\n', CorruptError, "invalid response"),
+        (b'{"version": 1, "val', UnavailableError, "has ended"),
+    ],
+)
+def test_a_bad_response_is_never_a_value(
+    response: bytes, error: type[Exception], text: str, path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def respond() -> None:
+        with listener.accept()[0] as connection:
+            connection.recv(4096)
+            connection.sendall(response)
+
+    path.parent.mkdir()
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    with socket.create_server(str(path), family=socket.AF_UNIX) as listener, Secrets() as secrets:
+        threading.Thread(target=respond, daemon=True).start()
+        with pytest.raises(error, match=text):
+            secrets.get("com.example.shop", "x")

@@ -1,0 +1,84 @@
+"""What the tests of every tool share: a store that the helpers answer from, and the page of what came back."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.pages.helper_matrix import Matrix
+
+SERVICE = "com.factorywager.helpers"
+
+
+class Helpers:
+    """The vault of this test, and the programs that tools start, on a path of their own.
+
+    Attributes:
+        path: the directory that the programs are in.
+        env: the environment for the tool.
+    """
+
+    def __init__(self, command: CommandLine, path: Path) -> None:
+        self.command = command
+        self.path = path
+        path.mkdir()
+        self.env = {**command.env, "PATH": f"{path}:{command.env['PATH']}", "FACTORYWAGER_INTERACTIVE": "0"}
+
+    def install(self, program: str, function: str) -> Path:
+        """The console script, as an installer writes it, for this tree."""
+        file = self.path / program
+        module = {"program": "cli.main", "keyring": "contrib.keyring_command"}.get(function, "cli.helpers")
+        name = "program" if function == "keyring" else function
+        code = f"from factorywager.{module} import {name}; {name}()"
+        file.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -c "{code}" "$@"\n')
+        file.chmod(0o755)
+        return file
+
+    def set(self, name: str, value: str) -> None:
+        done = self.command("set", "--quiet", "--service", SERVICE, "--", name, stdin=value.encode())
+        assert done.status == 0, done.err
+
+    def get(self, name: str) -> str | None:
+        done = self.command("get", "-n", "--service", SERVICE, "--", name)
+        assert done.status in (0, 3), done.err
+        return done.out.decode() if done.status == 0 else None
+
+    def names(self) -> list[str]:
+        done = self.command("list", "--service", SERVICE, "--json")
+        assert done.status == 0, done.err
+        import json
+
+        return [each["name"] for each in json.loads(done.out)]
+
+    def versions(self, name: str) -> int:
+        """How often an entry was written."""
+        import json
+
+        done = self.command("history", "--service", SERVICE, "--json", "--", name)
+        assert done.status == 0, done.err
+        return len(json.loads(done.out))
+
+    def lock(self) -> Path:
+        """Give the vault a passphrase that nobody is there to type; returns the file that has it."""
+        file = self.command.directory / "phrase"
+        file.touch(0o600)
+        file.write_text("made up of several words\n")
+        phrase = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(file)}
+        verb = "rekey" if Path(self.command.env["FACTORYWAGER_HOME"]).exists() else "init"
+        done = self.command("vault", verb, "--mode", "passphrase", env=phrase)
+        assert done.status == 0, done.err
+        return file
+
+
+@pytest.fixture
+def helpers(command: CommandLine, tmp_path: Path) -> Helpers:
+    return Helpers(command, tmp_path / "bin")
+
+
+@pytest.fixture(scope="session")
+def matrix(request: pytest.FixtureRequest) -> Matrix:
+    return Matrix(write=request.config.getoption("--write-pages"))

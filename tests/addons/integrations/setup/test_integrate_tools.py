@@ -1,0 +1,442 @@
+"""`factorywager integrate`: each program itself asks the store then, and its files come back byte for byte."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Sequence
+from importlib.metadata import version
+from pathlib import Path
+
+import pytest
+
+from contrib.index import Index
+from harness.pages.helper_matrix import Matrix
+from harness.parts import require
+from harness.servers.guarded_server import GuardedServer
+
+from .conftest import Helpers
+from .integrating import done_by, prepared, texts_of
+from .programs import BASIC, PROGRAMS, Place, kubectl_path, run_cargo, run_docker, run_google
+
+pytestmark = pytest.mark.external
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path) -> Place:
+    return prepared(helpers, tmp_path)
+
+
+def _git(place: Place, request: str) -> str:
+    done = subprocess.run(
+        ["git", "credential", "fill"],
+        input=request,
+        env={**place.helpers.env, "GIT_TERMINAL_PROMPT": "0", "GIT_CONFIG_NOSYSTEM": "1"},
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    return done.stdout
+
+
+def test_git_asks_the_store_for_the_hosts_that_are_named(place: Place) -> None:
+    require("git")
+    place.helpers.set("git:https://alice@example.com", "made-up")
+    place.write("gitconfig", "# mine\n[user]\n\tname = Alice\n[credential]\n\thelper = !echo password=other; :")
+    before = texts_of(place)
+    request = "protocol=https\nhost=example.com\nusername=alice\n"
+    assert "password=other" in _git(place, request)
+    assert "+     helper = /" in done_by(place, "git", "example.com")
+    assert "password=made-up" in _git(place, request)
+    assert "password=other" in _git(place, request.replace("example.com", "example.org"))
+    assert "already" in done_by(place, "git", "example.com")
+    done_by(place, "git", "--undo")
+    assert texts_of(place) == before
+
+
+@pytest.mark.parametrize("folder", ["programs", "my programs"])
+def test_git_finds_our_program_without_its_folder_in_path(place: Place, folder: str) -> None:
+    """As in cron, and in an editor that the desktop has started."""
+    require("git")
+    ours = place.helpers.path.rename(place.home / folder)
+    place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(str(place.helpers.path), str(ours))
+    place.helpers.set("git:https://alice@example.com", "made-up")
+    done_by(place, "git")
+    place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(f"{ours}:", "")
+    assert "password=made-up" in _git(place, "protocol=https\nhost=example.com\n")
+
+
+@pytest.mark.long
+def test_docker_sends_what_stood_in_its_file(place: Place) -> None:
+    require("docker")
+    server_room = place.home.parent / "server"
+    server_room.mkdir()
+    server = PROGRAMS["docker"].serve(server_room)
+    try:
+        host = f"127.0.0.1:{server.port}"
+        login = {"auths": {host: {"auth": BASIC.partition(" ")[2]}}, "detachKeys": "ctrl-e,e"}
+        file = place.write("docker/config.json", json.dumps(login, indent="\t"))
+        before = texts_of(place)
+        said = done_by(place, "docker")
+        assert BASIC.partition(" ")[2] not in said + file.read_text()
+        assert json.loads(file.read_text())["detachKeys"] == "ctrl-e,e"
+        assert place.helpers.names() == [f"docker:bob@{host}"]
+        run_docker(place, server)
+        assert BASIC in server.said
+    finally:
+        server.stop()
+    assert BASIC.partition(" ")[2] not in done_by(place, "docker", "--undo")
+    assert texts_of(place) == before
+
+
+_BOTOCORE = """
+import botocore.session
+found = botocore.session.Session(profile="work").get_credentials()
+print(found.method, found.get_frozen_credentials().secret_key)
+"""
+
+
+@pytest.mark.long
+def test_aws_takes_the_keys_from_the_store_that_were_in_its_file(place: Place) -> None:
+    keys = "aws_access_key_id = AKIAMADEUP\naws_secret_access_key = made-up\n"
+    place.write("aws/credentials", f"[other]\n{keys}[work]\n{keys}# kept\n")
+    place.write("aws/config", "[profile work]\nregion = eu-west-1\n")
+    before = texts_of(place)
+    assert "shared-credentials-file made-up" in place.run([sys.executable, "-c", _BOTOCORE])
+    assert "made-up" not in done_by(place, "aws", "work")
+    assert (place.home / "aws/credentials").read_text() == f"[other]\n{keys}[work]\n# kept\n"
+    assert "custom-process made-up" in place.run([sys.executable, "-c", _BOTOCORE])
+    done_by(place, "aws", "--undo")
+    assert texts_of(place) == before
+
+
+def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
+    require("cargo")
+    server = PROGRAMS["cargo"].serve(place.home)
+    try:
+        index = f"sparse+{server.url}/index/"
+        place.helpers.set(f"cargo:{index}", "made-up")
+        place.write(
+            "cargo/config.toml", f'[registries]\nprivate.index = "{index}"\n[registry] # mine\nprotocol = "x"\n'
+        )
+        before = texts_of(place)
+        done_by(place, "cargo")
+        place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(f"{place.helpers.path}:", "")  # as in an editor
+        said = run_cargo(place, "owner", "--list", "--registry", "private", "made-up")
+        assert "made-up" in server.said, said
+        done_by(place, "cargo", "--undo")
+        assert (place.home / "cargo/config.toml").read_bytes() == before[place.home / "cargo/config.toml"]
+    finally:
+        server.stop()
+
+
+@pytest.mark.long
+def test_kubectl_takes_the_token_from_the_store_that_was_in_its_file(place: Place) -> None:
+    server_room = place.home.parent / "server"
+    server_room.mkdir()
+    server = PROGRAMS["kubectl"].serve(server_room)
+    try:
+        kubectl = [kubectl_path(), "config"]
+        place.run([*kubectl, "set-cluster", "k", "--server", server.url, "--insecure-skip-tls-verify"])
+        place.run([*kubectl, "set-credentials", "u", "--token", "made-up"])
+        place.run([*kubectl, "set-credentials", "other", "--username", "a", "--password", "b"])
+        place.run([*kubectl, "set-context", "c", "--cluster", "k", "--user", "u"])
+        place.run([*kubectl, "use-context", "c"])
+        before = texts_of(place)
+        assert "made-up" not in done_by(place, "kubectl") + (place.home / "kubeconfig").read_text()
+        said = place.run([kubectl_path(), "get", "--raw", "/version"])
+        assert '"major"' in said
+        assert server.said[-1] == "Bearer made-up"
+    finally:
+        server.stop()
+    done_by(place, "kubectl", "--undo")
+    assert {path: text for path, text in texts_of(place).items() if path in before} == before
+
+
+@pytest.mark.long
+def test_ansible_asks_for_each_label(place: Place) -> None:
+    pytest.importorskip("ansible", reason="ansible-core is not installed")
+    place.helpers.set("ansible:dev", "made-up")
+    place.write("ansible.cfg", "[defaults]\n# mine\nnocows = true\n")
+    before = texts_of(place)
+    done_by(place, "ansible", "dev")
+    file = place.write("vars.yml", "hello: world\n")
+    program = str(Path(sys.executable).with_name("ansible-vault"))
+    place.run([program, "encrypt", str(file)])
+    assert "world" not in file.read_text()
+    assert "hello: world" in place.run([program, "view", str(file)])
+    file.unlink()
+    done_by(place, "ansible", "--undo")
+    assert texts_of(place) == before
+
+
+_INSTALLS = {
+    "pip": "pip download --no-deps --no-input --disable-pip-version-check -d got made-up-package",
+    "uv": f"uv pip install --no-cache --python {sys.executable} --target got made-up-package",
+}
+_REFUSED = {"pip": "401 Error, Credentials not correct", "uv": "lack of valid authentication credentials"}
+
+
+@pytest.mark.long
+def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matrix: Matrix) -> None:
+    index = Index("alice", "made:up")
+
+    def install(tool: str) -> str:
+        return place.run([sys.executable, "-m", *_INSTALLS[tool].split()])
+
+    try:
+        url = index.url.replace("//", "//alice:made%3Aup@")
+        place.write("pip.conf", f"[install]\nuser = no\n[global] \ntimeout = 9\nindex-url = {url}\n")
+        place.write("uv.toml", f'[[index]]\nname = "own"\nurl = "{url}"\ndefault = true\n')
+        before = texts_of(place)
+        said = "".join(done_by(place, tool) for tool in _INSTALLS)
+        assert f"alice of {index.host}" in said
+        assert "made%3Aup" not in said + "".join(map(str, texts_of(place).values()))
+        for tool in _INSTALLS:
+            said = install(tool)
+            assert any((place.home / "got").iterdir()), said
+            shutil.rmtree(place.home / "got")
+        removed = place.helpers.command("delete", "--yes", "--service", index.host, "alice")
+        assert removed.status == 0, removed.err
+        for tool, refused in _REFUSED.items():
+            said = install(tool)
+            assert refused in said
+            assert "vault" not in said
+        stored = place.helpers.command("set", "--service", index.host, "alice", stdin=b"first-line\nsecond")
+        assert stored.status == 0, stored.err
+        lines = "the password or user name contains a newline"
+        for tool in _REFUSED:
+            said = install(tool)
+            assert lines in " ".join(said.split())
+            assert "second" not in said
+        phrase = place.helpers.lock()
+        for tool, refused in _REFUSED.items():
+            assert "the vault is locked" in install(tool)
+            cells = {
+                "store_locked": "`the vault is locked`",
+                "secret_missing": f"`{refused}`",
+                "multiline_value": f"`{lines}`",
+            }
+            matrix.saw(tool, version(tool), **cells)
+        place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
+        place.helpers.command("set", "--service", index.host, "alice", stdin=b"made:up", env=place.helpers.env)
+        for tool in _INSTALLS:
+            done_by(place, tool, "--undo")
+        shutil.rmtree(place.home / "got", ignore_errors=True)
+        assert texts_of(place) == before
+        assert not (place.helpers.path / "keyring").exists()
+    finally:
+        index.close()
+
+
+@pytest.mark.long
+def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matrix) -> None:
+    server = GuardedServer(lambda _: b'{"username":"alice"}')
+    try:
+        place.write("npmrc", f"registry={server.url}/\n//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
+        before = texts_of(place)
+        npm = [str(Path(sys.executable).with_name("npm")), "whoami"]
+        assert "fw run npm" in done_by(place, "npm")
+        assert "made-up-token" not in (place.home / "npmrc").read_text()
+        place.run(npm, npm_config_cache=str(place.home / "cache"))
+        assert "Bearer made-up-token" not in server.said
+        said = place.run(["factorywager", "run", "--", *npm], npm_config_cache=str(place.home / "cache"))
+        assert "alice" in said
+        assert server.said[-1] == "Bearer made-up-token"
+        place.helpers.set(f"npm:127.0.0.1:{server.port}", "first-line\nsecond")
+        server.requests.clear()
+        said = place.run(["factorywager", "run", "--", *npm])
+        assert "the value has multiple lines" in said
+        assert "second" not in said + "".join(server.said)
+        shutil.rmtree(place.home / "cache")
+        place.helpers.set(f"npm:127.0.0.1:{server.port}", "made-up-token")
+        done_by(place, "npm", "--undo")
+        assert texts_of(place) == before
+        place.write("npmrc", "")
+        done_by(place, "npm", "example.com")
+        missing = "secret not found"
+        assert missing in place.run(["factorywager", "run", "--", *npm])
+        place.helpers.lock()
+        assert "the vault is locked" in place.run(["factorywager", "run", "--", *npm])
+        cells = {"store_locked": "`the vault is locked`", "multiline_value": "`the value has multiple lines`"}
+        cells["secret_missing"] = f"`{missing}`"
+        matrix.saw("npm", place.run([npm[0], "--version"]).strip(), **cells)
+    finally:
+        server.stop()
+
+
+@pytest.mark.long
+def test_npm_has_its_token_within_scripts_and_still_writes_its_own_file(place: Place) -> None:
+    """dash, which many scripts run in, drops variables whose names have slashes."""
+    server = GuardedServer(lambda _: b'{"username":"alice"}')
+    try:
+        file = place.write("npmrc", f"//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
+        shared = place.write("etc/npmrc", f"registry={server.url}/\n")
+        place.write("package.json", '{"scripts": {"who": "npm whoami"}}')
+        node = Path(sys.executable).parent
+        (place.helpers.path / "node").symlink_to(node / "node")
+        (place.helpers.path / "npm").write_text(f'#!/bin/sh\n{node}/npm "$@"\n')
+        (place.helpers.path / "npm").chmod(0o755)
+        done_by(place, "npm")
+        env = {"npm_config_cache": str(place.home / "cache"), "npm_config_prefix": str(place.home)}
+
+        def run(*words: str, options: Sequence[str] = ()) -> str:
+            return place.run(["factorywager", "run", *options, "--", "npm", *words], **env)
+
+        assert "alice" in run("run", "who")
+        assert "alice" in run("run", "who", options=["--mask"])  # where `run` stays
+        run("config", "set", "fund=false")  # writes the user's file anew, without its comments
+        assert file.read_text() == "fund=false\n"
+        assert "alice" in run("run", "who")
+        assert "EPERM" in run("config", "set", "--location=global", "fund=true")  # nothing pretends to be written
+        assert shared.read_text() == f"registry={server.url}/\n"
+        assert set(server.said) == {"Bearer made-up-token"}
+    finally:
+        server.stop()
+
+
+@pytest.mark.long
+def test_ssh_finds_the_key_in_the_agent_before_it_connects(place: Place, matrix: Matrix) -> None:
+    require("ssh-keygen")
+    directory = Path(place.helpers.env["HOME"]) / ".ssh"
+    directory.mkdir()
+    key = directory / "id_ed25519"
+    place.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "made up", "-f", str(key)])
+    (directory / "config").write_text("Host example.com\n  User bob\n")
+    before = {path: path.read_bytes() for path in directory.iterdir()}
+    assert f"ssh-key:{key}" in done_by(place, "ssh")  # what has to be stored yet
+    missing = "secret not found"
+    assert missing in place.run(["ssh-agent", "ssh", "-F", str(directory / "config"), "-G", "example.com"])
+    place.helpers.set(f"ssh-key:{key}", "made up")
+    # -G reads the configuration as for a connection, and ends
+    line = f"ssh -F {directory}/config -G example.com && ssh -F {directory}/config -G example.com && ssh-add -l"
+    said = place.run(["ssh-agent", "sh", "-c", line])
+    assert said.count("user bob\n") == 2
+    assert said.count("(ED25519)") == 1, said
+    place.helpers.set(f"ssh-key:{key}", "first-line\nsecond")
+    lines = "the value contains a newline"
+    assert lines in place.run(["ssh-agent", "sh", "-c", line])
+    phrase = place.helpers.lock()
+    said = place.run(["ssh-agent", "sh", "-c", line])
+    assert "the vault is locked" in said
+    assert said.count("user bob\n") == 2  # ssh itself goes on, and asks
+    place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
+    without = place.run(["ssh", "-F", str(directory / "config"), "-G", "example.com"], SSH_AUTH_SOCK="")
+    assert "user bob\n" in without
+    assert "error" not in without
+    done_by(place, "ssh", "--undo")
+    assert {path: path.read_bytes() for path in directory.iterdir()} == before
+    release = place.run(["ssh", "-V"]).partition("_")[2].split()[0]
+    cells = {"store_locked": "`the vault is locked`", "secret_missing": f"`{missing}`", "multiline_value": f"`{lines}`"}
+    matrix.saw("ssh", release, **cells)
+
+
+@pytest.mark.long
+def test_google_auth_takes_the_token_from_the_store(place: Place) -> None:
+    server = PROGRAMS["google-auth"].serve(place.home)
+    try:
+        account = {
+            "type": "external_account",
+            "audience": "//iam.googleapis.com/projects/1/locations/global/workloadIdentityPools/p/providers/q",
+            "subject_token_type": "urn:ietf:params:oauth:token-type:jwt",
+            "token_url": f"{server.url}/v1/token",
+            "credential_source": {"file": "/nowhere"},
+        }
+        file = place.write("google.json", json.dumps(account, indent=2))
+        before = texts_of(place)
+        assert "google:work" in done_by(place, "google", "work")
+        place.helpers.set("google:work", "made-up")
+        said = run_google(place, file)
+        assert b"subject_token=made-up" in server.requests[-1], said
+        done_by(place, "google", "--undo")
+        assert texts_of(place) == before
+    finally:
+        server.stop()
+
+
+@pytest.mark.long
+def test_bazels_file_names_a_program_that_answers_as_uvs_does(place: Place) -> None:
+    """Bazel itself is in no registry; uv's helper speaks the same protocol."""
+    file = Path(place.helpers.env["HOME"]) / ".bazelrc"
+    done_by(place, "bazel", "example.com")
+    program = file.read_text().strip().removeprefix("common --credential_helper=example.com=")
+    place.helpers.set("bazel:https://alice@example.com", "made-up")
+    place.write("uv.toml", "")
+    uv = [sys.executable, "-m", "uv", "auth"]
+    login = place.run([*uv, "login", "https://example.com", "--username", "alice", "--password", "made-up"])
+    assert "Stored credentials" in login
+    answers = []
+    for argv in ([program, "get"], [*uv, "helper", "--protocol", "bazel", "get", "--preview-features", "auth-helper"]):
+        for uri in ("https://example.com/a/b?c=d", "https://example.org/"):
+            asked = json.dumps({"uri": uri}).encode()
+            done = subprocess.run(
+                argv, input=asked, env=place.helpers.env, capture_output=True, timeout=60, check=False
+            )
+            assert done.returncode == 0, done.stderr
+            answers.append(json.loads(done.stdout))
+    assert answers[:2] == answers[2:]
+    assert answers[0]["headers"]["Authorization"] == ["Basic YWxpY2U6bWFkZS11cA=="]
+    done_by(place, "bazel", "--undo")
+    assert not file.exists()
+
+
+def test_git_takes_what_credential_store_kept(place: Place) -> None:
+    require("git")
+    kept = Path(place.helpers.env["HOME"]) / ".git-credentials"
+    kept.write_text("https://alice:made%3Aup@example.com\nhttps://bob:x@example.org\n")
+    place.write("gitconfig", "[credential]\n\thelper = store\n")
+    request = "protocol=https\nhost=example.com\n"
+    assert "password=made:up" in _git(place, request)
+    done_by(place, "git", "example.com")
+    assert kept.read_text() == "https://bob:x@example.org\n"
+    assert "password=made:up" in _git(place, request)
+    assert "password=x" in _git(place, request.replace(".com", ".org"))
+    done_by(place, "git", "--undo")
+    assert kept.read_text() == "https://alice:made%3Aup@example.com\nhttps://bob:x@example.org\n"
+
+
+@pytest.mark.parametrize("file", [".git-credentials", ".config/git/credentials"])
+def test_git_takes_what_credential_store_wrote_for_a_port_and_a_path(file: str, place: Place) -> None:
+    git = require("git")
+    kept = Path(place.helpers.env["HOME"]) / file
+    kept.parent.mkdir(parents=True, exist_ok=True)
+    kept.touch()
+    place.write("gitconfig", "[credential]\n\thelper = store\n\tuseHttpPath = true\n")
+    requests = ["protocol=https\nhost=127.0.0.1:8443\n", "protocol=https\nhost=example.com\npath=team/shop.git\n"]
+    for number, request in enumerate(requests):
+        login = f"{request}username=alice\npassword=made-up-{number}\n\n".encode()
+        subprocess.run([*git, "credential", "approve"], input=login, env=place.helpers.env, check=True, timeout=60)
+    assert "%3a8443" in kept.read_text()
+    done_by(place, "git")
+    assert kept.read_text() == ""
+    for number, request in enumerate(requests):
+        assert f"password=made-up-{number}" in _git(place, request)
+
+
+def test_docker_asks_by_the_host_of_a_login_that_has_a_url(place: Place) -> None:
+    file = place.write("docker/config.json", json.dumps({"auths": {"https://example.com/v2/": {"auth": "Ym9iOng="}}}))
+    done_by(place, "docker")
+    assert json.loads(file.read_text())["credHelpers"] == {"example.com": "factorywager"}
+    assert place.helpers.names() == ["docker:bob@example.com"]
+
+
+def test_opentofu_asks_the_store_if_it_has_a_file_of_its_own(place: Place) -> None:
+    del place.helpers.env["TF_CLI_CONFIG_FILE"]
+    own = Path(place.helpers.env["HOME"]) / ".tofurc"
+    own.write_text('plugin_cache_dir = "/cache"\n')
+    done_by(place, "terraform")
+    assert own.read_text().endswith('credentials_helper "factorywager" {}\n')
+    done_by(place, "terraform", "--undo")
+    assert own.read_text() == 'plugin_cache_dir = "/cache"\n'
+
+
+@pytest.mark.parametrize(
+    ("tool", "variable", "file"), [("aws", "AWS_CONFIG_FILE", "own/config"), ("ansible", "ANSIBLE_CONFIG", "own.cfg")]
+)
+def test_a_variable_may_begin_with_the_home_directory(tool: str, variable: str, file: str, place: Place) -> None:
+    place.helpers.env[variable] = f"~/{file}"
+    done_by(place, tool)
+    assert (Path(place.helpers.env["HOME"]) / file).exists()

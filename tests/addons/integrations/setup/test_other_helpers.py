@@ -1,0 +1,255 @@
+"""`integrate` does not silently disable a helper or login that a tool already has."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ConflictError
+from harness.parts import require
+from harness.servers.git_server import GitServer, basic
+
+from .conftest import Helpers
+from .integrating import done_by, integrate, prepared
+from .programs import Place
+
+pytestmark = pytest.mark.external
+
+KEYCHAIN = "[credential]\n\thelper = osxkeychain\n"
+GH = '[credential "https://github.com"]\n\thelper =\n\thelper = !gh auth git-credential\n'
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
+    """Real git, with mocks of the helpers of other systems: each answers with its name."""
+    require("git")
+    place = prepared(helpers, tmp_path)
+    helpers.env |= {"GIT_CONFIG_SYSTEM": str(place.home / "system"), "GIT_TERMINAL_PROMPT": "0"}
+    for program in ("git-credential-osxkeychain", "git-credential-manager", "gh"):
+        file = helpers.path / program
+        name = program.removeprefix("git-credential-")
+        file.write_text(f"#!/bin/sh\ncat >/dev/null; printf 'username=alice\\npassword=of-{name}\\n'\n")
+        file.chmod(0o755)
+    monkeypatch.chdir(place.home)
+    return place
+
+
+def _fill(place: Place, url: str = "https://example.com") -> str | None:
+    argv = ["git", "credential", "fill"]
+    done = subprocess.run(argv, input=f"url={url}\n", env=place.helpers.env, capture_output=True, text=True)
+    return done.stdout.partition("password=")[2].strip() or None
+
+
+def _configure(place: Place, level: str, text: str) -> Path:
+    """Put settings into one of the files that git reads before the end of the user's."""
+    if level == "xdg":
+        del place.helpers.env["GIT_CONFIG_GLOBAL"]
+        Path(place.helpers.env["HOME"], ".gitconfig").touch()
+        place.helpers.env["XDG_CONFIG_HOME"] = str(place.home / "xdg")
+        return place.write("xdg/git/config", text)
+    if level == "include":
+        place.write("gitconfig", "[include]\n\tpath = include\n")
+    if level == "conditional":
+        place.run(["git", "init", "-q"])
+        place.write("gitconfig", f'[includeIf "gitdir:{place.home}/"]\n\tpath = conditional\n')
+    return place.write(level, text)
+
+
+@pytest.mark.parametrize("level", ["system", "xdg", "gitconfig", "include", "conditional"])
+def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None:
+    file = _configure(place, level, KEYCHAIN)
+    assert _fill(place) == "of-osxkeychain"
+    assert f"git no longer uses osxkeychain (set in {file})" in done_by(place, "git", "--dry-run")
+    said = done_by(place, "git")
+    assert f"git no longer uses osxkeychain (set in {file})" in said
+    assert "warning" not in said
+    done_by(place, "git", "--undo")
+    assert _fill(place) == "of-osxkeychain"
+
+
+def test_a_conditional_helper_is_named_from_outside_its_repository(place: Place, monkeypatch) -> None:
+    _configure(place, "conditional", KEYCHAIN)
+    monkeypatch.chdir("/")
+    assert "git no longer uses osxkeychain" in done_by(place, "git")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "[credential] helper = manager\n",
+        '[CREDENTIAL]\r\n\tHelper = "manager" ; a comment\r\n',
+        "[credential]\n\thelper = osxkeychain\n\thelper =\n\thelper = mana\\\nger\n",
+    ],
+)
+def test_git_s_syntax_is_read_as_git_reads_it(place: Place, text: str) -> None:
+    place.write("gitconfig", text)
+    assert _fill(place) == "of-manager"
+    said = done_by(place, "git")
+    assert "git no longer uses manager (" in said
+    assert "osxkeychain" not in said
+
+
+def test_a_helper_that_was_already_reset_is_neither_named_nor_revived(place: Place) -> None:
+    place.write("system", KEYCHAIN + GH)
+    file = place.write("gitconfig", "[credential]\n\thelper =\n")
+    assert "no longer" not in done_by(place, "git")
+    assert "gh auth" not in file.read_text()
+
+
+@pytest.mark.parametrize("level", ["system", "xdg", "gitconfig", "include"])
+def test_a_host_keeps_its_helper(place: Place, level: str) -> None:
+    _configure(place, level, GH + '[credential "https://*.example.com/team"]\n\thelper = manager\n')
+    urls = ("https://github.com", "https://git.example.com/team/app")
+    assert [_fill(place, url) for url in urls] == ["of-gh", "of-manager"]
+    said = done_by(place, "git")
+    assert [_fill(place, url) for url in urls] == ["of-gh", "of-manager"]
+    assert not re.search("no longer|warning", said)
+    assert "already" in done_by(place, "git")
+
+
+def test_integrating_one_host_names_only_its_helpers(place: Place) -> None:
+    place.write("system", KEYCHAIN + GH)
+    said = done_by(place, "git", "github.com")
+    assert "git no longer uses !gh auth git-credential (for https://github.com" in said
+    assert "osxkeychain" not in said
+    assert _fill(place) == "of-osxkeychain"
+
+
+@pytest.mark.parametrize("section", ["credential", 'credential "https://example.com"'])
+@pytest.mark.parametrize("helper", ["!f() { echo username=a; echo password=made-up; }; f", "custom --token=made-up"])
+def test_a_password_in_a_helper_is_neither_shown_nor_copied(place: Place, section: str, helper: str) -> None:
+    file = _configure(place, "include", f'[{section}]\n\thelper = "{helper}"\n')
+    said = done_by(place, "git")
+    assert re.search(rf"git no longer uses .*set in {re.escape(str(file))}", said)
+    assert "made-up" not in said + (place.home / "gitconfig").read_text()
+
+
+def test_the_store_helper_is_named_if_a_login_stays_in_its_file(place: Place) -> None:
+    place.write("system", "[credential]\n\thelper = store\n")
+    Path(place.helpers.env["HOME"], ".git-credentials").write_text("smtp://alice:made-up@example.com%3a587\n")
+    assert _fill(place, "smtp://example.com:587") == "made-up"
+    assert "git no longer uses store" in done_by(place, "git")
+
+
+def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: Place) -> None:
+    place.write("gitconfig", '[credential]\n\thelper = store\n[credential "https://example.com"]\n\thelper = manager\n')
+    Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
+    assert _fill(place) == "made-up"
+    assert "git no longer uses store" in done_by(place, "git")
+
+
+@pytest.mark.long
+def test_the_suggested_command_copies_a_login(place: Place, tmp_path: Path) -> None:
+    (tmp_path / "server").mkdir()
+    server = GitServer(tmp_path / "server")
+    try:
+        server.accepted = {basic("alice", "of-osxkeychain")}
+        place.write("system", KEYCHAIN)
+        place.run(["git", "clone", "-q", server.url, "clone"])
+        (suggested,) = re.findall(r"`(git -c .*?) push`", done_by(place, "git"))
+        assert _fill(place, server.url) is None
+        place.run([*shlex.split(suggested), "-C", "clone", "fetch"])
+        assert _fill(place, server.url) == "of-osxkeychain"
+    finally:
+        server.stop()
+
+
+@pytest.mark.parametrize("level", ["local", "environment"])
+def test_a_later_level_that_overrides_the_store_is_named(place: Place, level: str) -> None:
+    if level == "local":
+        place.run(["git", "init", "-q"])
+        place.write(".git/config", "[credential]\n\thelper =\n\thelper = manager\n")
+    else:
+        place.helpers.env["GIT_CONFIG_PARAMETERS"] = "'credential.helper=' 'credential.helper=manager'"
+    for _ in range(2):  # also when nothing is left to change
+        said = done_by(place, "git")
+        origin = ".git/config" if level == "local" else "the GIT_CONFIG_* environment variables"
+        assert f"git uses manager (set in {origin}) instead of the store" in said
+        assert "no longer" not in said
+    assert _fill(place) == "of-manager"
+
+
+def test_a_later_helper_beside_ours_is_named(place: Place) -> None:
+    place.helpers.env |= {
+        "GIT_CONFIG_COUNT": "1",
+        "GIT_CONFIG_KEY_0": "credential.helper",
+        "GIT_CONFIG_VALUE_0": "manager",
+    }
+    assert "git also uses manager" in done_by(place, "git")
+
+
+@pytest.mark.long
+def test_integrating_again_wins_over_a_helper_that_was_configured_since(place: Place) -> None:
+    place.helpers.set("git:https://alice@example.com", "of-the-store")
+    done_by(place, "git")
+    file = place.write("gitconfig", (place.home / "gitconfig").read_text() + "\thelper =\n\thelper = manager\n")
+    assert _fill(place) == "of-manager"
+    assert "git no longer uses manager" in done_by(place, "git")
+    assert _fill(place) == "of-the-store"
+    done_by(place, "git", "--undo")
+    assert "factorywager" not in file.read_text()
+
+
+def test_a_configuration_that_git_rejects_is_not_changed(place: Place) -> None:
+    file = place.write("gitconfig", "[credential\n")
+    done = integrate(place, "git")
+    assert (done.status != 0, "bad config line" in done.err, file.read_text()) == (True, True, "[credential\n")
+
+
+def test_without_git_the_other_helpers_are_reported_as_unknown(place: Place) -> None:
+    place.helpers.env["PATH"] = str(place.helpers.path)
+    assert "git is not in PATH" in done_by(place, "git")
+
+
+@pytest.mark.parametrize(
+    ("tool", "file", "text", "said"),
+    [
+        *(
+            ("docker", "docker/config.json", json.dumps({"auths": {}, "credsStore": store}), f"no longer uses {store}")
+            for store in ("desktop", "osxkeychain", "wincred")
+        ),
+        ("pip", "pip.conf", "", "no longer uses the Python `keyring` package"),
+        (
+            "cargo",
+            "cargo/config.toml",
+            '[registry]\ncredential-provider = "cargo:wincred"\n',
+            "the store for crates.io",
+        ),
+    ],
+)
+def test_other_tools_name_what_they_no_longer_ask(place: Place, tool: str, file: str, text: str, said: str) -> None:
+    place.write(file, text)
+    assert said in done_by(place, tool)
+
+
+def test_bazel_names_the_helper_that_it_replaces(place: Place) -> None:
+    text = "build --credential_helper=/bin/tweag\ncommon --credential_helper=example.com=/bin/other\n"
+    Path(place.helpers.env["HOME"], ".bazelrc").write_text(text)
+    assert "bazel no longer uses /bin/tweag. " in done_by(place, "bazel")
+
+
+@pytest.mark.parametrize("tool", ["pip", "uv"])
+def test_a_variable_that_overrides_the_keyring_provider_is_named(place: Place, tool: str) -> None:
+    place.helpers.env[f"{tool.upper()}_KEYRING_PROVIDER"] = "disabled"
+    assert "_KEYRING_PROVIDER=disabled" in done_by(place, tool)
+
+
+@pytest.mark.parametrize(("file", "section"), [("aws/credentials", "default"), ("aws/config", "profile default")])
+def test_aws_keeps_a_credential_process_wherever_it_is_set(place: Place, file: str, section: str) -> None:
+    place.write(file, f"[{section}]\ncredential_process = aws-vault export work\n")
+    done = integrate(place, "aws")
+    assert (done.status, file in done.err) == (ConflictError.exit_status, True)
+
+
+def test_terraform_keeps_a_helper_from_its_directory(place: Place) -> None:
+    del place.helpers.env["TF_CLI_CONFIG_FILE"]
+    directory = Path(place.helpers.env["HOME"], ".terraform.d")
+    directory.mkdir()
+    (directory / "helper.tfrc").write_text('credentials_helper "keychain" {}\n')
+    done = integrate(place, "terraform")
+    assert (done.status, "helper.tfrc" in done.err) == (ConflictError.exit_status, True)

@@ -1,0 +1,164 @@
+"""Tokens for one resource, from a double of Azure's login, and from one of ``az``."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.addons.leases.azure import AzureLeaseIssuer
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.stores.store import Terms
+from harness.command_line import CommandLine
+from harness.mocks.azure import CLIENT, PASSWORD, TENANT, TOKEN, Entra, refused_login
+from harness.process import PATIENCE
+
+from .running import first_request, outlives_its_lease, running
+
+RESOURCE = "https://ossrdbms-aad.database.windows.net"
+PAGE = (Path(__file__).parents[3] / "docs/guides/leases.md").read_text()
+(EXAMPLE,) = re.findall(r"^```toml\n(\[sources\.postgres\].*?)^```", PAGE, re.M | re.S)
+PROJECT = f'[project]\nname = "shop"\n{EXAMPLE}'
+VARIABLE = "PGPASSWORD"
+PRINCIPAL = {"AZURE_TENANT_ID": TENANT, "AZURE_CLIENT_ID": CLIENT, "AZURE_CLIENT_SECRET": PASSWORD}
+
+
+@pytest.fixture(scope="module")
+def server() -> Iterator[Entra]:
+    server = Entra()
+    server.resource = RESOURCE
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def shop(command: CommandLine, server: Entra) -> CommandLine:
+    """A project with the page's example, of a service principal."""
+    command.env.update(PRINCIPAL, AZURE_AUTHORITY_HOST=server.url)
+    _declare(command, RESOURCE)
+    return command
+
+
+def _declare(command: CommandLine, resource: str) -> None:
+    (command.directory / "factorywager.toml").write_text(PROJECT.replace(RESOURCE, resource))
+    assert command("allow").status == 0
+
+
+def _az(command: CommandLine, script: str) -> None:
+    """Have a user's login in place of the service principal's."""
+    (command.directory / "az").write_text(f"#!/bin/sh\n{script}\n")
+    (command.directory / "az").chmod(0o700)
+    command.env.update(PATH=f"{command.directory}:{command.env['PATH']}", AZURE_CLIENT_SECRET="")
+
+
+@pytest.mark.parametrize("form", [RESOURCE, f"{RESOURCE}/.default"])
+def test_a_command_gets_a_token_for_the_resource(shop: CommandLine, form: str) -> None:
+    _declare(shop, form)
+    done = shop("run", "printenv", VARIABLE)
+    assert done.out.decode().strip() == TOKEN, done.err
+    assert shop("lease", "list").out == b""
+
+
+def test_throttling_is_tried_again(shop: CommandLine, server: Entra) -> None:
+    server.logins += [refused_login(429, "temporarily_unavailable", 90055), refused_login(503, "", 90033)]
+    assert shop("run", "true").status == 0
+    assert server.logins == []
+
+
+def _is_refused(command: CommandLine, said: str, hint: str) -> None:
+    refused = command("run", "touch", "started")
+    assert refused.status != 0
+    assert said in refused.err
+    assert hint in refused.err
+    assert "made-up-value" not in refused.err
+    assert not (command.directory / "started").exists()
+    assert command("lease", "list").out == b""
+
+
+@pytest.mark.parametrize(
+    ("login", "said", "hint"),
+    [
+        (
+            refused_login(401, "invalid_client", 7000215),
+            "rejected the credentials for AZURE_CLIENT_ID",
+            "AADSTS7000215",
+        ),
+        (refused_login(401, "invalid_client", 7000222), "secret of AZURE_CLIENT_ID has expired", "credential reset"),
+        (refused_login(400, "invalid_scope", 70011), f"resource {RESOURCE} not found", "`resource`"),
+        ((200, {"token_type": "Bearer"}), "returned no token", "az login"),
+    ],
+)
+def test_a_refusal_says_what_to_do(
+    shop: CommandLine, server: Entra, login: tuple[int, dict[str, Any]], said: str, hint: str
+) -> None:
+    server.logins.append(login)
+    _is_refused(shop, said, hint)
+
+
+def test_an_unknown_resource(shop: CommandLine) -> None:
+    _declare(shop, "https://typo.example")
+    _is_refused(shop, "resource https://typo.example not found", "`resource`")
+
+
+@pytest.mark.parametrize(
+    ("complaint", "said", "hint"),
+    [
+        ("Please run 'az login' to setup account.", "`az` is not logged in", "az login"),
+        ("AADSTS700082: made-up-value", "has expired", f"az login --scope {RESOURCE}/.default"),
+        ("AADSTS500011: made-up-value", "not found in your tenant", "`resource`"),
+    ],
+)
+def test_a_login_of_az_that_does_not_suffice(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
+    _az(shop, f'echo "ERROR: {complaint}" >&2; exit 1')
+    _is_refused(shop, said, hint)
+
+
+def test_without_a_login(shop: CommandLine) -> None:
+    shop.env.update(PATH=str(shop.directory), AZURE_CLIENT_SECRET="")
+    _is_refused(shop, "no Azure credentials found", "az login")
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("member", ["expires_on", "expiresOn"])
+def test_a_token_that_az_has_had_for_a_while_cannot_be_revoked(shop: CommandLine, member: str) -> None:
+    """Its end counts, which older versions say in local time only: UTC here."""
+    ends = int(time.time()) + 1200
+    said = {"expires_on": ends, "expiresOn": f"{datetime.fromtimestamp(ends, UTC):%Y-%m-%d %H:%M:%S.%f}"}
+    _az(
+        shop,
+        f"""[ "$*" = "account get-access-token --resource={RESOURCE} --output=json" ] || exit 2
+echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
+    )
+    with running(shop, f'echo "${VARIABLE}"') as process:
+        process.wait_for_line(TOKEN)
+        assert f"Azure {RESOURCE}" in shop("lease", "list").out.decode()
+        refused = shop("lease", "revoke", "postgres")
+        assert refused.status != 0
+        assert re.search(r"Azure cannot revoke this lease; it expires in (20|19) min", refused.err)
+        assert "`duration`" not in refused.err
+    assert shop("lease", "list").out == b""
+
+
+def test_nobody_but_azure_is_asked() -> None:
+    terms = Terms(Deadline(PATIENCE), False)
+    asked = first_request(AzureLeaseIssuer({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
+    assert asked == "<POST request to login.microsoftonline.com>"
+    elsewhere = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": "http://login.example.test"}
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
+        first_request(AzureLeaseIssuer({"resource": RESOURCE}, elsewhere).obtain(Secret("0"), terms))
+
+
+@pytest.mark.long
+def test_the_broker_gets_a_new_one_while_the_command_runs(own_environment: None, server: Entra, tmp_path: Path) -> None:
+    server.tokens, server.lifetimes = ["made-up-first", "made-up-second"], [8]
+    env = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": server.url}
+    outlives_its_lease(tmp_path, EXAMPLE, VARIABLE, env, "made-up-second")
+    assert server.tokens == []

@@ -1,0 +1,219 @@
+"""Tokens of a service account, from a real kube-apiserver."""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.addons.leases import kubernetes
+from factorywager.addons.leases.kubernetes import KubernetesLeaseIssuer
+from factorywager.addons.leases.lease import UnrevokedError
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.stores.store import Terms
+from harness.brokered import API, Services, Shop
+from harness.command_line import CommandLine
+from harness.process import PATIENCE, eventually
+from harness.servers.kube_apiserver import MARKS, Namespace, api_server, cluster
+from harness.servers.kube_gateway import Gateway, gateway, refusal
+from harness.servers.lender import STAYS
+
+from .running import running
+
+__all__ = ["api_server", "cluster", "gateway"]
+
+pytestmark = MARKS
+
+LENT = """
+[project]
+name = "shop"
+[sources.cluster]
+kind = "lease"
+kubernetes = { account = "deployer" }
+[secrets.CLUSTER_TOKEN]
+chain = ["cluster"]
+"""
+ACCOUNT = {"account": "deployer"}
+_TOKENS = {"serviceaccounts/token": "create"}
+
+
+@pytest.fixture(autouse=True)
+def deployer(cluster: Namespace) -> None:
+    cluster.create("serviceaccounts", "deployer")
+
+
+@pytest.fixture
+def shop(cluster: Namespace, command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(LENT)
+    command.env |= cluster.environment
+    assert command("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
+    assert command("allow").status == 0
+    return command
+
+
+def _terms() -> Terms:
+    return Terms(Deadline(PATIENCE), False)
+
+
+def _wait_until_revoked(cluster: Namespace, token: str) -> None:
+    assert token.startswith("eyJ")
+    eventually(lambda: not cluster.accepts(token), "the server has seen the deletion")
+
+
+@pytest.mark.smoke
+def test_a_token_ends_with_its_run(shop: CommandLine, cluster: Namespace) -> None:
+    done = shop("run", "printenv", "CLUSTER_TOKEN")
+    assert done.status == 0, done.err
+    assert done.err == ""
+    _wait_until_revoked(cluster, done.out.decode().strip())
+    assert cluster.read_secrets() == {}
+    assert shop("lease", "list").out == b""
+
+
+def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, cluster: Namespace) -> None:
+    done = shop("run", "sh", "-c", f'echo "$CLUSTER_TOKEN"; (kill -KILL $PPID); {STAYS}')
+    assert done.status == -9, done.err
+    left = done.out.decode().strip()
+    assert cluster.accepts(left)
+    assert "Kubernetes deployer" in shop("lease", "list").out.decode()
+    again = shop("run", "true")
+    assert (again.status, again.err) == (0, "")
+    _wait_until_revoked(cluster, left)
+    assert cluster.read_secrets() == {}
+    assert shop("lease", "list").out == b""
+
+
+def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: Namespace) -> None:
+    with running(shop, 'echo "$CLUSTER_TOKEN"') as process:
+        token = process.wait_for_line("eyJ")
+        assert cluster.accepts(token)
+        assert "running" in shop("lease", "list").out.decode()
+        assert shop("lease", "revoke", "cluster").status == 0
+        _wait_until_revoked(cluster, token)
+    assert process.errors == []
+
+
+def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cluster: Namespace) -> None:
+    cluster.log_in(_TOKENS)
+    done = shop("run", "printenv", "CLUSTER_TOKEN")
+    assert (done.status, done.err) == (0, "")
+    assert cluster.accepts(done.out.decode().strip())
+    assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
+    revoked = shop("lease", "revoke", "cluster")
+    assert revoked.status != 0
+    assert (
+        "without permission to create Secrets, Kubernetes cannot revoke this lease; it expires in 60 min" in revoked.err
+    )
+
+
+def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Path) -> None:
+    services = Services(tmp_path)
+    try:
+        shop = Shop(tmp_path, services)
+        services.value = "eyJ"  # how a JWT begins
+        rule = f'requests = ["GET {API}/user"]\n'
+        (shop.directory / "factorywager.toml").write_text(LENT + rule)
+        assert shop("allow").status == 0
+        script = f'echo "$CLUSTER_TOKEN"; curl -sS -H "Authorization: Bearer $CLUSTER_TOKEN" https://{API}/user'
+        done = shop.behind("sh", "-c", script, env=cluster.environment)
+        shown, answer = done.out.decode().splitlines()
+        assert not cluster.accepts(shown)
+        assert shown.count(".") == 2  # the placeholder is a JWT too
+        assert answer == '{"login": "ada"}', done.err
+        assert cluster.read_secrets() == {}
+    finally:
+        services.stop()
+
+
+def test_the_cluster_decides_how_long_a_token_lasts(cluster: Namespace) -> None:
+    """The server is started with a limit of two hours."""
+    lender = KubernetesLeaseIssuer({**ACCOUNT, "duration": 86400}, os.environ)
+    key = run(lender.begin(_terms()))
+    granted = run(lender.obtain(key, _terms()))
+    assert granted.seconds is not None
+    assert 7100 < granted.seconds <= 7200
+    assert run(lender.renew(granted.key, _terms())) is None
+    run(KubernetesLeaseIssuer({}, os.environ).revoke(key, _terms()))  # as the next run does if this one was killed
+    _wait_until_revoked(cluster, granted.values["token"].reveal())
+    run(lender.revoke(granted.key, _terms()))
+
+
+def test_a_wrong_clock_does_not_end_a_token(cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`run --watch` would restart its command again and again for a new one."""
+    ahead = SimpleNamespace(time=lambda: time.time() + 7200)
+    monkeypatch.setattr(kubernetes, "time", ahead)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
+    granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
+    assert granted.seconds == 3600
+
+
+def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespace) -> None:
+    cluster.log_in(_TOKENS)
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
+    granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
+    with pytest.raises(UnrevokedError):
+        run(lender.revoke(granted.key, _terms()))
+    assert cluster.accepts(granted.values["token"].reveal())
+
+
+def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> None:
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
+    granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
+    key = json.loads(granted.key.reveal())
+    cluster.server.call("DELETE", f"{cluster.path}/secrets/{key['name']}")
+    run(lender.revoke(granted.key, _terms()))
+    granted.key.wipe()
+    elsewhere = type(granted.key)(json.dumps({**key, "server": "https://old.example.test"}))
+    with pytest.raises(FactoryWagerError, match="a different cluster") as caught:
+        run(lender.revoke(elsewhere, _terms()))
+    assert "https://old.example.test" in str(caught.value.hint)
+    run(lender.revoke(type(elsewhere)(json.dumps({**key, "server": "", "ends": 0})), _terms()))
+
+
+@pytest.mark.parametrize(
+    ("known", "restricted", "said", "hint"),
+    [
+        ({}, False, "missing `account`", "account ="),
+        ({**ACCOUNT, "duration": 60}, False, "at least 10 minutes", "duration"),
+        ({**ACCOUNT, "context": "absent"}, False, "no cluster is configured", "get-contexts"),
+        (
+            {"account": "nobody"},
+            False,
+            "service account nobody not found in namespace shop-",
+            "get serviceaccounts -n shop-",
+        ),
+        (ACCOUNT, True, "token for service account deployer in namespace shop-", "serviceaccounts/token"),
+    ],
+)
+def test_a_refusal_says_what_to_do(
+    cluster: Namespace, known: dict[str, object], restricted: bool, said: str, hint: str
+) -> None:
+    if restricted:
+        cluster.log_in({"secrets": "create"})
+    lender = KubernetesLeaseIssuer(known, os.environ)
+    with pytest.raises(FactoryWagerError, match=said) as caught:
+        run(lender.obtain(run(lender.begin(_terms())), _terms()))
+    assert hint in str(caught.value.hint)
+
+
+def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
+    cluster.log_in({**_TOKENS, "secrets": "create"})
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
+    granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
+    with pytest.raises(FactoryWagerError, match="permission denied to delete Secrets in namespace shop-"):
+        run(lender.revoke(granted.key, _terms()))
+
+
+def test_a_cluster_that_is_away(gateway: Gateway) -> None:
+    lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
+    key = run(lender.begin(_terms()))
+    gateway.faults.append(refusal(503, "ServiceUnavailable"))
+    with pytest.raises(FactoryWagerError, match="temporarily unavailable"):
+        run(lender.obtain(key, _terms()))
+    run(lender.revoke(key, _terms()))

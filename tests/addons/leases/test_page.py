@@ -1,0 +1,85 @@
+"""The examples of docs/guides/leases.md, run as they stand there."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine, replay_guide
+from harness.parts import require
+from harness.process import Process
+from harness.servers.lender import STAYS, Lending
+from harness.servers.ports import free_ports
+
+PAGE = (Path(__file__).parents[3] / "docs/guides/leases.md").read_text()
+
+
+def _block(kind: str, holding: str) -> str:
+    (found,) = [each for each in re.findall(rf"^```{kind}\n(.*?)^```", PAGE, re.M | re.S) if holding in each]
+    return str(found)
+
+
+@pytest.mark.long
+def test_the_page_s_commands(shop: CommandLine, lending: Lending) -> None:
+    declared = _block("toml", "sources.database")
+    (shop.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
+    assert shop("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
+    replay_guide(_block("console", "lease list"), shop)
+    lending.are_gone()
+
+
+@pytest.fixture
+def redis(tmp_path: Path) -> Iterator[int]:
+    """The port of a real server."""
+    (program,) = require("redis-server")
+    (port,) = free_ports(1)
+    argv = [program, "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", str(tmp_path)]
+    process = Process(argv, env={"PATH": os.environ["PATH"]})
+    process.wait_for_line("Ready to accept connections", within=60)
+    yield port
+    process.stop()
+
+
+@pytest.mark.external
+def test_the_page_s_program(command: CommandLine, redis: int) -> None:
+    """Its user ends with the run, even if that was killed."""
+    client, *_ = require("redis-cli", "jq", "openssl")
+    (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{_block("toml", "sources.cache")}')
+    programs = {
+        "redis-cli": f'#!/bin/sh\nexec "{client}" -p {redis} "$@"\n',
+        "lend-user": _block("sh", "redis-cli"),
+    }
+    for name, text in programs.items():
+        (command.directory / name).write_text(text)
+        (command.directory / name).chmod(0o755)
+    command.env["PATH"] = f"{command.directory}:{command.env['PATH']}"
+    assert command("allow").status == 0
+
+    def users() -> str:
+        return subprocess.run(["redis-cli", "acl", "users"], env=command.env, capture_output=True, text=True).stdout
+
+    reads = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli --user "$REDIS_USER" get shop:1 && echo "$REDIS_USER"'
+    done = command("run", "sh", "-c", reads)
+    assert done.status == 0, done.err
+    answer, user = done.out.decode().splitlines()
+    assert (answer, user[:3]) == ("", "fw-")
+    assert users() == "default\n"
+    assert command("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
+    assert "fw-" in users()
+    assert command("lease", "cleanup").status == 0
+    assert users() == "default\n"
+    assert command("lease", "list").out == b""
+
+
+@pytest.mark.parametrize("source", ["bot", "cluster"])
+def test_the_page_s_issuers_are_as_the_manifest_has_them(command: CommandLine, source: str) -> None:
+    declared = _block("toml", f"sources.{source}")
+    (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
+    checked = command("check", "--verbose")
+    assert checked.status == 0, checked.err
+    assert "is only available to `fw run`" in checked.out.decode()

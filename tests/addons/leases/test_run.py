@@ -1,0 +1,194 @@
+"""Credentials that are made for one run: however that ends, they end with it."""
+
+from __future__ import annotations
+
+import os
+import random
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.plugin.repeats import often
+from harness.process import Process, eventually
+from harness.servers.lender import LENT, STAYS, Lending
+
+pytestmark = pytest.mark.external
+
+# What the command does, and the exit status that its caller sees.  `$PPID` is `run`.  Its signals come from a third
+# process (the parentheses), because it does not send the command's own back to it.
+ENDS = {
+    "it ends": ("exit 0", 0),
+    "it fails": ("exit 3", 3),
+    "it is terminated": ("kill -TERM $$", -15),
+    "it is killed": ("kill -KILL $$", -9),
+    "run is terminated": (f"(kill -TERM $PPID); {STAYS}", -15),
+    "run is hung up": (f"(kill -HUP $PPID); {STAYS}", -1),
+    "run is killed": (f"(kill -KILL $PPID); {STAYS}", -9),
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("how", ENDS)
+def test_a_command_has_a_user_of_its_own_who_ends_with_it(shop: CommandLine, lending: Lending, how: str) -> None:
+    script, status = ENDS[how]
+    done = shop("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
+    assert done.status == status, done.err
+    user, password = done.out.decode().split()
+    if how == "run is killed":
+        assert lending.accepts(user, password)
+        assert "exited" in shop("lease", "list").out.decode()
+        assert shop("run", "true").status == 0  # which revokes what the other has left
+    lending.are_gone()
+    assert not lending.accepts(user, password)
+    assert shop("lease", "list").out == b""
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("how", ["it fails", "run is terminated", "run is killed"])
+def test_on_a_mac_too(shop: CommandLine, lending: Lending, how: str) -> None:
+    script, status = ENDS[how]
+    assert shop.on_a_mac("allow").status == 0  # it keeps permissions elsewhere
+    done = shop.on_a_mac("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
+    assert done.status == status, done.err
+    user, password = done.out.decode().split()
+    if how == "run is killed":
+        assert lending.accepts(user, password)
+        assert shop.on_a_mac("run", "true").status == 0  # which revokes what the other has left
+    lending.are_gone()
+    assert not lending.accepts(user, password)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1800)
+def test_of_many_commands_no_user_is_left(shop: CommandLine, lending: Lending) -> None:
+    for turn in range(often(500)):
+        how = random.choice(list(ENDS))
+        done = shop("run", "sh", "-c", f'echo "$DB_USER"; {ENDS[how][0]}')
+        assert done.status == ENDS[how][1], done.err
+        if how == "run is killed":
+            assert done.out.decode().strip() in lending.users()
+        elif turn % 10 == 0:
+            lending.are_gone()  # with that of the run before, if it was killed
+    assert shop("lease", "cleanup").status == 0
+    lending.are_gone()
+    assert shop("lease", "list").out == b""
+
+
+def test_a_command_that_cannot_be_started_leaves_nothing(shop: CommandLine, lending: Lending) -> None:
+    assert shop("run", "no-such-command").status == 127
+    lending.are_gone()
+    assert shop("lease", "list").out == b""
+
+
+def test_only_a_run_of_a_project_that_was_allowed_obtains_anything(shop: CommandLine, lending: Lending) -> None:
+    before = {*lending.users()}
+    checked = shop("check", "--verbose")
+    assert checked.status == 0, checked.err
+    assert "is only available to `fw run`" in checked.out.decode()
+    for words in (["export", "--secrets"], ["env-file", "--print"]):
+        assert shop(*words).status != 0
+    assert shop("run", "--except", "DB_USER", "--except", "DB_PASSWORD", "true").status == 0
+    assert shop("deny").status == 0
+    refused = shop("run", "true")
+    assert refused.status == 4
+    assert "fw allow" in refused.err
+    assert {*lending.users()} <= before
+
+
+@pytest.mark.long
+def test_nobody_else_sees_the_values(shop: CommandLine, lending: Lending) -> None:
+    assert shop("audit", "on").status == 0
+    argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--"]
+    script = 'echo "$DB_PASSWORD $PPID"; read line'
+    process = Process([*argv, "sh", "-c", script], env=shop.env, stdin=b"")
+    try:
+        password, ours = process.wait_for_line(" ").split()
+        shown = ("cmdline", "environ") if os.geteuid() == 0 else ("cmdline",)  # `run` leaves no dump
+        places = [Path("/proc", ours, name) for name in shown]
+        homes = [shop.directory, *(Path(shop.env[name]) for name in ("HOME", "FACTORYWAGER_HOME"))]
+        places += [each for home in homes for each in home.rglob("*") if each.is_file()]
+        assert len(places) > 5
+        assert [str(each) for each in places if password.encode() in each.read_bytes()] == []
+        (lease,) = [line.split()[0] for line in shop("lease", "list").out.decode().splitlines()[1:]]
+        assert "running" in shop("lease", "list").out.decode()
+        assert shop("lease", "cleanup").status == 0
+        assert lending.users() != []
+        assert shop("lease", "revoke", lease).status == 0
+        lending.are_gone()
+    finally:
+        process.close_stdin()
+        assert process.wait() == 1
+    assert process.errors == []
+
+
+@pytest.mark.long
+def test_a_command_that_is_started_again_keeps_its_lease(shop: CommandLine, lending: Lending) -> None:
+    (shop.directory / "factorywager.toml").write_text(f"{LENT}[secrets.OTHER]\n")
+    assert shop("allow").status == 0
+    assert shop("set", "other", "--service", "shop", stdin=b"first").status == 0
+    argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--watch", "--"]
+    process = Process([*argv, "sh", "-c", f'echo "$DB_USER $OTHER"; {STAYS}'], env=shop.env)
+    try:
+        user = process.wait_for_line(" first").split()[0]
+        assert shop("set", "other", "--service", "shop", "--yes", stdin=b"second").status == 0
+        assert process.wait_for_line(" second").split()[0] == user
+        assert user in lending.users()
+    finally:
+        process.stop()
+    lending.are_gone()
+
+
+@pytest.mark.long
+def test_a_lease_that_ends_is_replaced_if_the_command_can_be_started_again(shop: CommandLine, lending: Lending) -> None:
+    (shop.directory / "factorywager.toml").write_text(LENT.replace("creds/shop", "creds/brief"))
+    assert shop("allow").status == 0
+    argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--watch", "--"]
+    process = Process([*argv, "sh", "-c", f'echo "$DB_USER"; {STAYS}'], env=shop.env)
+    try:
+        eventually(lambda: len({*process.lines}) > 1, "the command has another user", within=120)
+        eventually(lambda: any("requesting a new one" in line for line in process.errors), "the reason is reported")
+    finally:
+        process.stop()
+    lending.are_gone()
+
+
+@pytest.mark.parametrize(
+    ("path", "said"),
+    [
+        ("auth/token/create/stray", "orphan=false"),
+        ("database/creds/nobody", "bao read database/creds/nobody"),
+        ("nowhere/creds/shop", "bao read nowhere/creds/shop"),
+    ],
+)
+def test_what_cannot_be_lent_is_reported(shop: CommandLine, path: str, said: str) -> None:
+    (shop.directory / "factorywager.toml").write_text(LENT.replace("database/creds/shop", path))
+    assert shop("allow").status == 0
+    refused = shop("run", "touch", "started")
+    assert said in refused.err
+    assert not (shop.directory / "started").exists()
+    assert shop("lease", "list").out == b""
+
+
+def test_a_certificate_for_which_the_server_wants_a_name(shop: CommandLine, lending: Lending) -> None:
+    text = '[project]\nname = "shop"\n[sources.certificates]\nkind = "lease"\npath = "pki/issue/shop"\n'
+    text += 'request = { common_name = "shop.example" }\n'
+    text += '[secrets.SERIAL]\nchain = [{ source = "certificates", name = "serial_number" }]\n'
+    (shop.directory / "factorywager.toml").write_text(text)
+    assert shop("allow").status == 0
+    done = shop("run", "printenv", "SERIAL")
+    assert done.status == 0, done.err
+    place = f"pki/cert/{done.out.decode().strip()}"
+    eventually(lambda: lending.server.api("GET", place)[1]["data"]["revocation_time"], "it is revoked", within=60)
+
+
+def test_a_token_of_a_role(shop: CommandLine, lending: Lending) -> None:
+    text = '[project]\nname = "shop"\n[sources.ci]\nkind = "lease"\npath = "auth/token/create/shop"\n'
+    text += '[secrets.CI_TOKEN]\nchain = [{ source = "ci", name = "token" }]\n'
+    (shop.directory / "factorywager.toml").write_text(text)
+    assert shop("allow").status == 0
+    done = shop("run", "printenv", "CI_TOKEN")
+    token = done.out.decode().strip()
+    assert token.startswith("s."), done.err
+    assert lending.server.api("POST", "auth/token/lookup", {"token": token})[0] == 403

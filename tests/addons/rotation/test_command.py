@@ -1,0 +1,261 @@
+"""The command `rotate`, with and without a project's file."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.campaign import operations, stored
+from factorywager.cli.main import main
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.errors import ArgumentValueError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.project.manifest.policy import is_within_window
+
+_CLI = "com.factorywager.cli"
+_PROJECT = """
+[project]
+name = "shop"
+[secrets.SESSION_KEY]
+rotate_after = "30d"
+expires = "{end}"
+rotate = {{ driver = "generated", length = 40, also = ["copy"] }}
+[secrets.DOOR]
+expires = "2020-01-31"
+rotate = {{ driver = "command", command = ["./door"] }}
+[secrets.BY_HAND]
+expires = "2020-01-31"
+[secrets.PLAIN]
+"""
+
+
+@pytest.fixture(autouse=True)
+def vault(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.chdir(tmp_path)
+
+
+def _store(service: str, **values: str) -> None:
+    run(
+        operations()
+        .declared()
+        .set_many(service, {name.replace("_", "-"): Secret(value) for name, value in values.items()})
+    )
+
+
+def _project(end: str) -> None:
+    Path("factorywager.toml").write_text(_PROJECT.format(end=end))
+    _store("shop", session_key="made-up", copy="made-up", door="made-up", by_hand="made-up", plain="made-up")
+
+
+def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFixture[str]) -> None:
+    _project("2099-01-31")
+    assert main(["rotate", "PLAIN"]) == 2
+    said = capfd.readouterr().err
+    assert "error: don't know how to rotate PLAIN\n" in said
+    assert "fw rotate PLAIN --driver generated\n" in said
+    assert main(["rotate", "PLAIN", "--driver", "generated"]) == 0
+    assert "rotated PLAIN (store: vault)\n" in capfd.readouterr().err
+    assert main(["rotate", "--undo"]) == 0
+    assert capfd.readouterr().err == "restored the old value of PLAIN\n"
+
+
+def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.CaptureFixture[str]) -> None:
+    _project("2020-01-31")
+    assert main(["rotate", "--plan", "--json"]) == 0
+    planned = {each["variable"]: each for each in json.loads(capfd.readouterr().out)["planned"]}
+    assert {name: (each["driver"], bool(each["person"])) for name, each in planned.items()} == {
+        "SESSION_KEY": ("generated", False),
+        "DOOR": ("command", True),
+        "BY_HAND": (None, True),
+    }
+    assert main(["rotate", "--due", "--dry-run"]) == EXIT_NEEDS_ATTENTION
+    assert stored(Ref("shop", "session-key")) == "made-up"
+    assert main(["rotate", "--due"]) == EXIT_NEEDS_ATTENTION
+    said = capfd.readouterr().err
+    assert "DOOR is due for rotation and needs attention: the project is not trusted yet" in said
+    assert "BY_HAND is due for rotation and needs attention: no `rotate.driver` is set" in said
+    assert len(stored(Ref("shop", "session-key"))) == 40
+    assert stored(Ref("shop", "copy")) == stored(Ref("shop", "session-key"))
+    assert stored(Ref("shop", "door")) == stored(Ref("shop", "plain")) == "made-up"
+
+
+def test_a_project_says_how_one_value_is_rotated(capfd: pytest.CaptureFixture[str]) -> None:
+    _project("2999-01-31")
+    assert main(["rotate", "--due", "--quiet"]) == EXIT_NEEDS_ATTENTION
+    assert stored(Ref("shop", "session-key")) == "made-up"  # not due
+    assert main(["rotate", "SESSION_KEY", "--with", "length=50"]) == 0
+    assert len(stored(Ref("shop", "session-key"))) == 50
+    assert main(["rotate", "DOOR"]) == 4  # this project was not allowed
+    assert "run `fw allow`" in capfd.readouterr().err
+
+
+def test_one_at_a_time_from_the_command_line(capfd: pytest.CaptureFixture[str]) -> None:
+    _store("com.factorywager.cli", token="made-up", github="ghp_" + "a" * 36)
+    line = ["rotate", "token", "--driver", "generated", "--with", "kind=hex", "--with", "length=16"]
+    assert main(line) == 0
+    assert len(stored(Ref("com.factorywager.cli", "token"))) == 32
+    assert main(["rotate", "--status"]) == 0
+    assert "com.factorywager.cli/token  done" in capfd.readouterr().out
+    assert main(["rotate", "--undo", "--dry-run"]) == main(["rotate", "--undo"]) == 0
+    assert stored(Ref("com.factorywager.cli", "token")) == "made-up"
+    assert main(["rotate", "--undo"]) == 3
+    assert main(["rotate", "--resume"]) == 0
+    capfd.readouterr()
+    assert main(["rotate", "token"]) == 2
+    said = capfd.readouterr().err
+    assert said.startswith("error: don't know how to rotate ")
+    assert re.findall(r"fw rotate token --driver (\S+)", said) == ["generated", "by-hand"]
+    assert main(["rotate", "token", "--driver", "generate"]) == 2
+    assert "unknown driver; did you mean `generated`?\nhint: use one of: generated" in capfd.readouterr().err
+    assert main(["rotate", "token", "--driver", "generated", "--with", "lenght=16"]) == 2
+    assert "did you mean `length`?" in capfd.readouterr().err
+    assert main(["rotate", "github", "--with", "length=16"]) == 2
+    assert "unknown option for the `by-hand` driver" in capfd.readouterr().err  # the value shows what it is
+
+
+def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    _store("com.factorywager.cli", token="made-up")
+    typed = tmp_path / "typed"
+    typed.write_text("another\n")
+    before = os.dup(0)
+    try:
+        with typed.open() as file:
+            os.dup2(file.fileno(), 0)
+        assert main(["rotate", "token", "--driver", "by-hand"]) == 0
+    finally:
+        os.dup2(before, 0)
+        os.close(before)
+    assert "the old value stays valid until you revoke it with its issuer" in capfd.readouterr().err
+    assert stored(Ref("com.factorywager.cli", "token")) == "another"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        [],
+        ["token", "--resume", "--driver", "generated"],
+        ["token", "--force"],
+        ["--undo", "--resume"],
+        ["token", "--with", "length"],
+        ["token", "--driver", "generated", "--with", "length=3"],
+        ["token", "--driver", "generated", "--with", "kind=rsa"],
+    ],
+)
+def test_lines_that_make_no_sense(line: list[str]) -> None:
+    _store("com.factorywager.cli", token="made-up")
+    assert main(["rotate", *line]) == 2
+    assert stored(Ref("com.factorywager.cli", "token")) == "made-up"
+
+
+def test_a_store_that_forgets(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
+    assert main(["rotate", "token", "--driver", "generated"]) == 2
+    assert "cannot keep a record of the rotation" in capfd.readouterr().err
+
+
+def test_a_window_may_go_past_midnight() -> None:
+    from datetime import datetime
+
+    at = {hour: datetime(2027, 1, 31, hour) for hour in (0, 4, 12, 23)}
+    assert [is_within_window("22:00-05:30", moment) for moment in at.values()] == [True, True, False, True]
+    assert [is_within_window("04:00-12:00", moment) for moment in at.values()] == [False, True, False, False]
+    with pytest.raises(ArgumentValueError, match="expected a time window"):
+        is_within_window("at night", at[0])
+
+
+def test_the_audit_log_shows_why_other_entries_were_read(capfd: pytest.CaptureFixture[str]) -> None:
+    _store("com.factorywager.cli", token="made-up", other="something")
+    assert main(["audit", "on"]) == main(["rotate", "token", "--driver", "generated"]) == 0
+    capfd.readouterr()
+    assert main(["audit", "show", "other"]) == 0
+    assert " rotate (searched for copies of token)" in capfd.readouterr().out
+
+
+def test_an_entry_that_would_keep_the_old_value_is_named(capfd: pytest.CaptureFixture[str]) -> None:
+    _store(
+        "com.factorywager.cli",
+        database_url="postgresql://app:made-up@example.com/shop",
+        database_password="made-up",
+        database_user="app",
+        other="something",
+    )
+    line = ["rotate", "database-password", "--driver", "generated"]
+    for said in (["--dry-run"], []):
+        assert main([*line, *said]) == 0
+        assert (
+            "database-url also contains the old value and will not be updated; use `--also database-url"
+            in capfd.readouterr().err
+        )
+    assert main(["rotate", "--undo"]) == main([*line, "--also", "database-url"]) == 0
+    assert "contains the old value" not in capfd.readouterr().err
+    assert stored(Ref("com.factorywager.cli", "database-password")) in stored(
+        Ref("com.factorywager.cli", "database-url")
+    )
+
+
+@pytest.mark.parametrize("line", ["rotate jwt-signing-key", "rotate jwt-signing-key --driver generated"])
+def test_a_signing_key_stays_one(line: str) -> None:
+    """Its readers decode hexadecimal digits."""
+    assert main(["generate-jwt"]) == 0
+    first = stored(Ref(_CLI, "jwt-signing-key"))
+    assert main(line.split()) == 0
+    second = stored(Ref(_CLI, "jwt-signing-key"))
+    assert second != first
+    assert re.fullmatch("[0-9a-f]{64}", second)
+    assert main([*line.split(), "--driver", "generated", "--with", "length=40"]) == 0
+    assert len(stored(Ref(_CLI, "jwt-signing-key"))) == 40
+
+
+def test_a_declared_field_is_what_changes() -> None:
+    Path("factorywager.toml").write_text(
+        '[project]\nname = "shop"\n[secrets.API_KEY]\nfield = "/keys/api"\nrotate = { driver = "generated" }\n'
+    )
+    first = {"url": "https://example.com", "keys": {"api": "made-up-4711", "other_key": "made-up-4712"}}
+    _store("shop", api_key=json.dumps(first))
+    assert main(["rotate", "API_KEY"]) == 0
+    now = json.loads(stored(Ref("shop", "api-key")))
+    assert now["keys"].pop("api") != first["keys"].pop("api")
+    assert now == first
+
+
+def test_a_document_is_never_replaced_by_a_password(capfd: pytest.CaptureFixture[str]) -> None:
+    texts = {
+        "several": '{"api_key": "made-up-4711", "password": "made-up-4712"}',
+        "none": '{"host": "example.com", "port": 5432}',
+        "address": "https://example.com/shop",
+        "key": "-----BEGIN PRIVATE KEY-----\nTUFERSBVUA==\n-----END PRIVATE KEY-----\n",
+    }
+    _store(_CLI, **texts)
+    for name, said in {
+        "several": "several credentials: api_key, password",
+        "none": "contains no password or token",
+        "address": "contains no password or token",
+        "key": "cannot replace a private key",
+    }.items():
+        assert main(["rotate", name, "--driver", "generated"]) == 2
+        assert said in capfd.readouterr().err
+        assert stored(Ref(_CLI, name)) == texts[name]
+    assert main(["rotate", "several", "--driver", "generated", "--with", "member=api_key"]) == 0
+    now = json.loads(stored(Ref(_CLI, "several")))
+    assert (len(now["api_key"]), now["password"]) == (32, "made-up-4712")
+
+
+def test_a_person_types_the_secret_within(tmp_path: Path) -> None:
+    _store(_CLI, account='{"user": "bot", "token": "made-up-4711"}')
+    typed = tmp_path / "typed"
+    typed.write_text("made-up-4712\n")
+    before = os.dup(0)
+    try:
+        with typed.open() as file:
+            os.dup2(file.fileno(), 0)
+        assert main(["rotate", "account", "--driver", "by-hand"]) == 0
+    finally:
+        os.dup2(before, 0)
+        os.close(before)
+    assert stored(Ref(_CLI, "account")) == '{"user": "bot", "token": "made-up-4712"}'

@@ -1,0 +1,102 @@
+"""A program of the user's rotates what it alone knows: the example of docs/guides/rotate.md, and what goes wrong."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.campaign import campaign, drawn, rotations, store, stored
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.testing import DriverConformance
+
+pytestmark = pytest.mark.external
+
+_GUIDE = Path(__file__).parents[3] / "docs/guides/rotate.md"
+
+
+@pytest.fixture
+def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The guide's program; what it knows of is a file beside it, which accepts one value."""
+    (text,) = re.findall(r"```python\n(#!.*?)```", _GUIDE.read_text(), re.S)
+    path = tmp_path / "rotate-door"
+    path.write_text(text)
+    path.chmod(0o755)
+    (tmp_path / "door").write_text("first")
+    monkeypatch.chdir(tmp_path)
+    return path
+
+
+class GuidesDoor:
+    """The value that the guide's program accepts."""
+
+    driver = "command"
+    overlap = False
+
+    def __init__(self, program: Path) -> None:
+        self.options = {"command": str(program)}
+
+    def renew(self) -> str:
+        Path("door").write_text("made-up")
+        return "made-up"
+
+    def accepts(self, value: str) -> bool:
+        return Path("door").read_text() == value
+
+
+@pytest.mark.long
+def test_the_guides_program(program: Path) -> None:
+    ref = store("login", "first")
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "command", {"command": str(program)})))
+    assert stored(ref) == Path("door").read_text() != "first"
+    run(mine.undo(journal))
+    assert stored(ref) == Path("door").read_text() == "first"
+
+
+@pytest.mark.long
+class TestTheGuidesProgram(DriverConformance):
+    @pytest.fixture
+    def target(self, program: Path) -> GuidesDoor:
+        return GuidesDoor(program)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1500)  # each rotation starts the program a dozen times
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_before_every_step(program: Path, undo: bool) -> None:
+    steps = drawn()
+    assert campaign(GuidesDoor(program), undo=undo, steps=steps) == len(steps)
+
+
+@pytest.mark.parametrize(
+    ("script", "kind", "message"),
+    [
+        ("exit 3", PlatformError, "describe` exited with status 3"),
+        ("echo hello", CorruptError, "list of `verbs`"),
+        ('echo \'{"verbs": ["dance"]}\'', CorruptError, "lists an unknown verb"),
+        ('[ $1 = install ] && exit 1; echo \'{"verbs": ["install"]}\'', ConflictError, "rejected the new value"),
+        ('[ $1 = install ] && exit 2; echo \'{"verbs": ["install"]}\'', PlatformError, "the target is unknown"),
+    ],
+)
+def test_a_program_that_fails(program: Path, script: str, kind: type[Exception], message: str) -> None:
+    program.write_text(f"#!/bin/sh\n{script}\n")
+    ref = store("login", "first")
+    mine = rotations()
+    with pytest.raises(kind, match=message):
+        run(mine.rotate(RotationTask(ref, "command", {"command": str(program)})))
+    assert stored(ref) == "first"
+    assert bool(run(mine.journals())) == ("the target is unknown" in message)
+
+
+def test_no_program(tmp_path: Path) -> None:
+    ref = store("login", "first")
+    mine = rotations()
+    with pytest.raises(ArgumentValueError, match="needs a command"):
+        run(mine.rotate(RotationTask(ref, "command", {})))
+    with pytest.raises(PlatformError, match="cannot run"):
+        run(mine.rotate(RotationTask(ref, "command", {"command": os.fspath(tmp_path / "nothing")})))

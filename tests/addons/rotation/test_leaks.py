@@ -1,0 +1,170 @@
+"""A value that `scan` finds where others may have seen it is due at once, if the project requires that."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from addons.rotation.campaign import operations, store, stored
+from factorywager.addons.scan.finding import Finding, ScanTarget, find_leaked_entries
+from factorywager.cli.main import main
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.records import leaks
+from factorywager.stores.store import Options
+from factorywager.stores.vault.store import VaultStore
+from harness.parts import require
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.rotated"  # of `store`
+LEAKED = "made-up-7Qb2aZ93"
+
+_PROJECT = f"""
+[project]
+name = "shop"
+service = "{SERVICE}"
+[secrets.SESSION_KEY]
+on_leak = "due"
+window = "00:00-00:00"
+rotate = {{ driver = "generated" }}
+[secrets.NOTED]
+on_leak = "note"
+rotate = {{ driver = "generated" }}
+[secrets.OLD]
+rotate_after = "90d"
+"""
+
+
+@pytest.fixture(autouse=True)
+def project(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """A project with one file in its history that has two values, and is clean by now."""
+    (git,) = require("git")
+    monkeypatch.setenv("FACTORYWAGER_SERVICE", SERVICE)
+    monkeypatch.chdir(tmp_path)
+    Path("factorywager.toml").write_text(_PROJECT)
+    Path("notes").write_text(f"{LEAKED}\n{LEAKED}-noted\n")
+    author = ["-c", "user.name=n", "-c", "user.email=e"]
+    for words in (["init"], ["add", "notes"], [*author, "commit", "--message=one"]):
+        subprocess.run([git, *words, "--quiet"] if words != ["add", "notes"] else [git, *words], check=True, timeout=60)
+    Path("notes").unlink()
+    for name, value in (("session-key", LEAKED), ("noted", f"{LEAKED}-noted"), ("old", "made-up-9Xc4bY81")):
+        store(name, value)
+
+
+def _json(capfd: pytest.CaptureFixture[str], *line: str, status: int = 0) -> Any:
+    capfd.readouterr()
+    assert main([*line, "--json"]) == status
+    return json.loads(capfd.readouterr().out)
+
+
+def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.CaptureFixture[str]) -> None:
+    assert _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"] == []
+    assert main(["rotate", "--due"]) == 0
+    assert stored(Ref(SERVICE, "session-key")) == LEAKED  # `prove` writes nothing of the kind
+    assert main(["scan", "."]) == EXIT_FOUND
+    assert f"{SERVICE}/session-key is now due for rotation (on_leak)" in capfd.readouterr().err
+    planned = {each["variable"]: each["due"] for each in _json(capfd, "rotate", "--plan")["planned"]}
+    assert planned["NOTED"] is None
+    assert planned["SESSION_KEY"] is not None
+    found = _json(capfd, "status")["found"]
+    assert [(each["name"], "notes" in each["detail"]) for each in found if each["why"] == "leaked"] == [
+        ("session-key", True)
+    ]
+    assert main(["rotate", "--due"]) == 0
+    assert stored(Ref(SERVICE, "session-key")) != LEAKED
+    assert stored(Ref(SERVICE, "noted")) == f"{LEAKED}-noted"
+    assert main(["rotate", "--undo"]) == 12  # the old value must not come back
+    (replaced,) = _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"]
+    assert (replaced["name"], "notes" in replaced["where"], bool(replaced["changed"])) == ("session-key", True, True)
+    assert main(["prove", "."]) == EXIT_FOUND
+    assert "Leaked secrets that have been replaced" in capfd.readouterr().out
+
+
+def test_a_person_may_say_that_a_value_has_leaked(capfd: pytest.CaptureFixture[str]) -> None:
+    assert main(["rotate", "old", "--driver", "generated", "--leaked"]) == 0
+    (replaced,) = _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"]
+    assert (replaced["name"], replaced["where"]) == ("old", "reported by hand")
+    assert main(["purge", "old"]) == 0
+    assert _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"] == []
+
+
+def test_a_list_shows_what_is_due_and_what_is_under_way(capfd: pytest.CaptureFixture[str]) -> None:
+    Path("jwks.json").write_text('{"keys": []}')
+    subprocess.run(
+        [require("openssl")[0], "genpkey", "-algorithm", "ed25519", "-out", "key.pem"], check=True, timeout=60
+    )
+    store("noted", Path("key.pem").read_text())
+    assert main(["rotate", "noted", "--driver", "jwks", "--with", "file=jwks.json"]) == 0
+    listed = {each["name"]: each for each in _json(capfd, "list")}
+    assert {name: (each["rotation"], each["due"] is not None) for name, each in listed.items()} == {
+        "noted": ("installed", False),
+        "old": (None, True),
+        "session-key": (None, False),
+    }
+    assert main(["list"]) == 0
+    table = capfd.readouterr().out
+    assert "ROTATION" in table
+    assert "  installed" in table
+    assert "  due 2" in table
+
+
+def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
+    ref, where = Ref(SERVICE, "old"), "notes:1"
+    run(leaks.record_leaks(operations(), {ref: where}, 1))
+
+    def write_again(vault: VaultStore, **more: int) -> Flow[None]:
+        terms = operations().terms()
+        name = Ref(leaks.RECORD_KIND, json.dumps(ref))
+        said = json.loads((yield from vault.get(name, terms)).reveal())
+        said.pop("format", None)
+        yield from vault.set(name, Secret(json.dumps({**said, **more})), terms, Options())
+
+    run(leaks._with_records(operations(), write_again))
+    assert [(each.ref, each.where, each.is_open) for each in run(leaks.list_leaks(operations()))] == [
+        (ref, where, True)
+    ]
+    run(leaks._with_records(operations(), partial(write_again, format=2)))
+    with pytest.raises(UnavailableError, match="a leak record: written by a newer version"):
+        run(leaks.list_leaks(operations()))
+
+
+def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
+    ref = Ref(SERVICE, "old")
+    values = ["made-up-9Xc4bY81", "made-up-second", "made-up-third"]
+    for number, value in enumerate(values[:2]):
+        store("old", value)
+        for _ in range(2):  # what is known of a value stays as it is
+            run(leaks.record_leaks(operations(), {ref: f"notes:{number}"}, number))
+    store("old", values[2])
+
+    def known() -> list[tuple[str, bool, bool]]:
+        return [(each.where, each.is_open, each.is_revoked) for each in run(leaks.list_leaks(operations()))]
+
+    assert known() == [("notes:1", False, False), ("notes:0", False, False)]
+    run(leaks.record_revocation(operations(), ref, [Secret(values[0])], 7))
+    assert known() == [("notes:1", False, False), ("notes:0", False, True)]
+    assert run(leaks.read_leak_records(operations())).is_revoked(Secret(values[0]))
+    run(leaks.record_revocation(operations(), ref, [Secret(values[1])], 8))
+    assert run(leaks.undo_revocation(operations(), ref)) == 1  # the latest only
+    assert known() == [("notes:1", False, False), ("notes:0", False, True)]
+    run(leaks.record_leaks(operations(), {ref: "notes:2"}, 9))
+    assert known() == [("notes:2", True, False), ("notes:1", False, False)]  # the revoked one is over
+
+
+def test_an_environment_was_seen_by_nobody_else() -> None:
+    ref = Ref(SERVICE, "old")
+    found = [
+        Finding(ScanTarget("process", f"/proc/7/{part}"), "plain", None, 0, (ref,), "f", "i")
+        for part in ("environ", "cmdline")
+    ]
+    assert find_leaked_entries(found[:1]) == {}
+    assert find_leaked_entries(found) == {ref: "/proc/7/cmdline"}

@@ -1,0 +1,72 @@
+"""`Rotation`, in both facades."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import threading
+
+import pytest
+
+from addons.rotation.campaign import SERVICE, store
+from factorywager import AsyncSecrets, Rotation, blocking
+from factorywager.addons.rotation.drivers.generated import Generated
+from factorywager.errors import NotFoundError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Secret
+from factorywager.model.home import records_home
+from factorywager.stores.vault.store import VaultStore
+from factorywager.system.files.lock import FileLock
+from harness.process import PATIENCE, eventually
+
+
+def test_in_a_program() -> None:
+    store("key", "made-up")
+    with blocking.Secrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE) as secrets:
+        rotation = blocking.Rotation(secrets)
+        done = rotation.rotate("key", "generated", options={"length": 40})
+        assert (done.name, done.state, done.waits_until) == ("key", "done", None)
+        assert [each.state for each in rotation.status()] == ["done"]
+        assert len(str(secrets.get("key"))) == 40
+        with pytest.raises(NotFoundError, match="key: no rotation found for this secret"):
+            rotation.resume("key")
+        rotation.undo("key")
+        assert (secrets.get("key"), rotation.status("key")) == ("made-up", [])
+
+
+def test_in_asyncio_with_a_person() -> None:
+    async def work() -> str | None:
+        secrets = AsyncSecrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE)
+        done = await Rotation(secrets).rotate("key", "by-hand", ask=lambda question: Secret("typed"))
+        assert done.state == "done"
+        return await secrets.get("key")
+
+    store("key", "made-up")
+    assert asyncio.run(work()) == "typed"
+
+
+def test_a_canceled_rotation_keeps_others_out_until_its_call_has_ended(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A thread cannot be stopped: what it installs late would lock everybody out if it was undone before."""
+    begun, answered = threading.Event(), threading.Event()
+
+    def install(driver: Generated, new: Secret, old: Secret | None) -> Flow[None]:
+        yield Work(lambda: begun.set() or answered.wait(PATIENCE), Deadline(PATIENCE))
+
+    async def work() -> None:
+        secrets = AsyncSecrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE)
+        rotating = asyncio.ensure_future(Rotation(secrets).rotate("key", "generated"))
+        assert await asyncio.to_thread(begun.wait, PATIENCE)
+        rotating.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await rotating
+
+    store("key", "made-up")
+    monkeypatch.setattr(Generated, "install", install)
+    asyncio.run(work())
+    lock = FileLock(f"{records_home('rotations', 'vault')}/lock")
+    assert not lock.try_acquire()
+    answered.set()
+    eventually(lock.try_acquire, "the lock is free")
+    lock.close()

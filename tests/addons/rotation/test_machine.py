@@ -1,0 +1,347 @@
+"""A rotation loses nothing, wherever it is killed and whatever its target answers."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from addons.rotation.campaign import NOW, STEPS, campaign, drawn, rotations, store, stored
+from factorywager.addons.rotation.driver import Driver, Facts, Means
+from factorywager.addons.rotation.drivers.generated import Generated
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.addons.rotation.state_machine import RotationMachine
+from factorywager.errors import ConflictError, DeadlineError, FactoryWagerError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.records.journal import Stage
+from harness.forks import fork, status_of
+
+
+class Door(Generated):
+    """A target that keeps what it accepts in a file.
+
+    Args:
+        trouble: by verb: what happens instead, or after it was done.
+    """
+
+    driver = "door"
+
+    def __init__(self, path: Path, facts: Facts, trouble: Mapping[str, Any] | None = None) -> None:
+        super().__init__({})
+        self.path = path
+        self.facts = facts
+        self.overlap = facts.overlap
+        self.undoable = 12 if facts.mints else STEPS  # what it has revoked cannot come back
+        self.trouble = dict(trouble or {})
+        self.options: dict[str, Any] = {}
+
+    def make(self, name: str, means: Means) -> Flow[Driver]:
+        yield from ()
+        return Door(self.path, self.facts, self.trouble)  # whose verbs may be replaced
+
+    # --- for the test -----------------------------------------------------------------------------
+
+    def renew(self) -> str:
+        value = os.urandom(8).hex()
+        self._write([value])
+        return value
+
+    def accepts(self, value: str) -> bool:
+        return value in json.loads(self.path.read_text())
+
+    # --- for the rotation ---------------------------------------------------------------------------
+
+    def mint(self, old: Secret, identity: str) -> Flow[Secret]:
+        if not self.facts.mints:
+            return (yield from super().mint(old, identity))
+        value = f"made-for-{identity}"
+        self._write(sorted({*json.loads(self.path.read_text()), value}))
+        return Secret(value)
+
+    def install(self, new: Secret, old: Secret | None) -> Flow[None]:
+        yield from ()
+        self._fail("before install")
+        if new.reveal() == self.trouble.get("had before"):
+            raise ConflictError("a password may not be used again")
+        others = json.loads(self.path.read_text()) if self.facts.overlap else []
+        self._write(sorted({*others, new.reveal()}))
+        self._fail("after install")
+
+    def verify(self, value: Secret) -> Flow[bool]:
+        yield from ()
+        self._fail("verify")
+        text = value.reveal()
+        return self.accepts(text) and not ("refuses the new one" in self.trouble and len(text) == 32)
+
+    def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
+        yield from ()
+        self._write([each for each in json.loads(self.path.read_text()) if each != value.reveal()])
+
+    def _write(self, values: list[str]) -> None:
+        draft = self.path.with_suffix(".draft")
+        draft.write_text(json.dumps(values))
+        draft.replace(self.path)
+
+    def _fail(self, at: str) -> None:
+        if at in self.trouble:
+            raise self.trouble[at]
+
+
+@pytest.fixture
+def door(tmp_path: Path) -> Door:
+    return Door(tmp_path / "door", Facts())
+
+
+def _task(ref: Ref, **more: Any) -> RotationTask:
+    return RotationTask(ref, "door", {}, **more)
+
+
+_FACTS = {
+    "replaces": Facts(),
+    "accepts two": Facts(overlap=True),
+    "mints": Facts(overlap=True, mints=True),
+}
+
+
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_before_some_steps(tmp_path: Path, undo: bool) -> None:
+    door = Door(tmp_path / "door", _FACTS["replaces"])
+    assert campaign(door, door.make, undo=undo, steps=(7, 9)) == 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+@pytest.mark.parametrize("kind", _FACTS)
+def test_killed_before_every_step(tmp_path: Path, kind: str, undo: bool) -> None:
+    door = Door(tmp_path / "door", _FACTS[kind])
+    steps = drawn()
+    assert campaign(door, door.make, undo=undo, steps=steps) == len(steps)
+
+
+def test_a_target_that_refuses_the_value_is_left_as_it_was(door: Door) -> None:
+    first = door.renew()
+    ref = store("login", first)
+    door.trouble = {"before install": ConflictError("too short for this target")}
+    mine = rotations(door.make)
+    with pytest.raises(ConflictError, match="login: too short"):
+        run(mine.rotate(_task(ref)))
+    door.trouble = {"refuses the new one": True}
+    with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
+        run(mine.rotate(_task(ref)))
+    assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
+
+
+@pytest.mark.parametrize("at", ["before install", "after install"])
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_nobody_knows_what_the_target_did(door: Door, at: str, undo: bool) -> None:
+    first = door.renew()
+    ref = store("login", first)
+    door.trouble = {at: DeadlineError("the target did not answer")}
+    mine = rotations(door.make)
+    with pytest.raises(DeadlineError) as raised:
+        run(mine.rotate(_task(ref)))
+    assert "--resume" in str(raised.value.hint)
+    (journal,) = run(mine.journals())
+    assert (journal.items[0].state, stored(ref)) == (RotationState.INSTALLING, first)
+    with pytest.raises(ConflictError, match="previous rotation of this secret is not finished"):
+        run(mine.rotate(_task(ref)))
+    door.trouble = {"verify": UnavailableError("too many connections")}  # the third answer changes nothing
+    with pytest.raises(UnavailableError):
+        run(mine.undo(journal) if undo else mine.resume(journal))
+    door.trouble = {}
+    run(mine.resume(journal))
+    assert (stored(ref) == first) == undo
+    assert door.accepts(stored(ref))
+
+
+def test_both_values_are_valid_for_as_long_as_the_overlap_says(tmp_path: Path) -> None:
+    door = Door(tmp_path / "door", Facts(overlap=True, settling=60))
+    first = door.renew()
+    ref = store("login", first)
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref, overlap=3600)))
+    assert (stored(ref), journal.items[0].waits_until) == (first, NOW + 60)
+    mine.close()
+    for now, state in (
+        (NOW + 59, RotationState.INSTALLED),
+        (NOW + 60, RotationState.DRAINING),
+        (NOW + 3659, RotationState.DRAINING),
+    ):
+        later = rotations(door.make, now)
+        journal = run(later.resume(journal))
+        later.close()
+        assert (journal.items[0].state, door.accepts(first)) == (state, True)
+    assert stored(ref) != first
+    journal = run(rotations(door.make, NOW + 3660).resume(journal))
+    assert (journal.stage, door.accepts(first), door.accepts(stored(ref))) == (Stage.DONE, False, True)
+
+
+def test_an_old_value_that_somebody_has_restored_does_not_end(tmp_path: Path) -> None:
+    door = Door(tmp_path / "door", Facts(overlap=True))
+    first = door.renew()
+    ref = store("login", first)
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref, overlap=3600)))
+    new = stored(ref)
+    store("login", first)
+    with pytest.raises(ConflictError, match="login was set back to the old value"):
+        run(mine.resume(journal, waits=False))
+    assert door.accepts(first)
+    store("login", new)
+    run(mine.resume(journal, waits=False))
+    assert (door.accepts(first), door.accepts(new)) == (False, True)
+
+
+def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path: Path) -> None:
+    door = Door(tmp_path / "door", Facts(overlap=True, settling=60))
+    first = door.renew()
+    ref = store("login", first)
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref)))
+    store("login", "a third one")
+    for flow in (mine.resume(journal, waits=False), mine.undo(journal)):
+        with pytest.raises(ConflictError, match="login was changed after the rotation started"):
+            run(flow)
+        assert stored(ref) == "a third one"
+    run(mine.undo(journal, force=True))
+    assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
+
+
+def test_every_entry_that_holds_the_value_follows(door: Door) -> None:
+    first = door.renew()
+    ref = store("login", first)
+    texts = {"copy": first, "url": f"https://me:{first}@example.com/a?b=c#d"}
+    for name, text in texts.items():
+        store(name, text)
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref, also=tuple(texts))))
+    new = stored(ref)
+    assert {name: stored(Ref(ref.service, name)) for name in texts} == {
+        name: text.replace(first, new) for name, text in texts.items()
+    }
+    run(mine.undo(journal))  # although it is done
+    assert {name: stored(Ref(ref.service, name)) for name in texts} == texts
+    assert (stored(ref), door.accepts(first), door.accepts(new)) == (first, True, False)
+    store("other", "something else")
+    with pytest.raises(FactoryWagerError, match="other: this secret does not contain the value of login"):
+        run(mine.rotate(_task(ref, also=("other",))))
+
+
+def test_a_value_that_leaked_cannot_come_back(door: Door) -> None:
+    ref = store("login", door.renew())
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref, leaked=True)))
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
+        run(mine.undo(journal))
+    assert door.accepts(stored(ref))
+
+
+def test_a_value_that_the_target_refuses_already_is_replaced(door: Door) -> None:
+    door.renew()
+    ref = store("login", "an outdated one")
+    run(rotations(door.make).rotate(_task(ref)))
+    assert door.accepts(stored(ref))
+
+
+def test_the_only_value_that_a_target_has_is_not_lost(door: Door) -> None:
+    """It has replaced one that others had given the target, and the stored one was outdated."""
+    door.renew()
+    ref = store("login", "an outdated one")
+    mine = rotations(door.make)
+    door.trouble = {"refuses the new one": True}  # as behind a pooler with passwords of its own
+    with pytest.raises(ConflictError, match="was set on the target and stored") as raised:
+        run(mine.rotate(_task(ref)))
+    assert "--resume" in str(raised.value.hint)
+    assert door.accepts(stored(ref))
+    (journal,) = run(mine.journals())
+    with pytest.raises(ConflictError, match="was set on the target and stored"):
+        run(mine.resume(journal))
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
+        run(mine.undo(journal))
+    door.trouble = {}
+    assert run(mine.resume(journal)).stage is Stage.DONE
+    assert door.accepts(stored(ref))
+
+
+def test_undoing_does_not_lose_the_only_value_that_a_target_has(door: Door) -> None:
+    door.renew()
+    ref = store("login", "an outdated one")
+    door.trouble = {"after install": DeadlineError("the target did not answer")}
+    mine = rotations(door.make)
+    with pytest.raises(DeadlineError):
+        run(mine.rotate(_task(ref)))
+    door.trouble = {}
+    (journal,) = run(mine.journals())
+    for look in (mine.check_undo, mine.undo):
+        with pytest.raises(ConflictError, match="cannot undo the rotation") as raised:
+            run(look(journal))
+        assert "--resume" in str(raised.value.hint)
+    assert run(mine.resume(journal)).stage is Stage.DONE
+    assert door.accepts(stored(ref))
+
+
+@pytest.mark.parametrize("answers", [False, True], ids=["silent", "answers"])
+@pytest.mark.parametrize("done", [False, True], ids=["interrupted", "done"])
+def test_a_target_that_does_not_take_the_old_value_back(tmp_path: Path, done: bool, answers: bool) -> None:
+    door = Door(tmp_path / "door", Facts(answers=answers))
+    first = door.renew()
+    ref = store("login", first)
+    mine = rotations(door.make)
+    if done:
+        run(mine.rotate(_task(ref)))
+    else:
+        door.trouble = {"after install": DeadlineError("the target did not answer")}
+        with pytest.raises(DeadlineError):
+            run(mine.rotate(_task(ref)))
+    door.trouble = {"had before": first} if answers else {"had before": first, "verify": AssertionError("not asked")}
+    (journal,) = run(mine.journals())
+    with pytest.raises(ConflictError, match="old value on the target: a password may not be used again") as raised:
+        run(mine.undo(journal))
+    assert "--resume" in str(raised.value.hint)
+    assert run(mine.resume(journal)).stage is Stage.DONE
+    assert door.accepts(stored(ref))
+
+
+def test_two_rotations_of_one_entry_at_once(door: Door) -> None:
+    ref = store("login", door.renew())
+    both = [fork(lambda: run(rotations(door.make).rotate(_task(ref)))) for _ in range(2)]
+    assert [status_of(pid) for pid in both] == [0, 0]
+    assert door.accepts(stored(ref))
+
+
+@pytest.mark.parametrize("at", ["before install", "publish"])
+def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: Door, at: str) -> None:
+    ref = store("login", door.renew())
+    mine = rotations(door.make)
+    if at == "publish":
+        patched = pytest.MonkeyPatch()
+        patched.setattr(RotationMachine, "_publish", _interrupted)
+    else:
+        patched = None
+        door.trouble = {at: DeadlineError("the target did not answer")}
+    with pytest.raises(DeadlineError):
+        run(mine.rotate(_task(ref)))
+    if patched is not None:
+        patched.undo()
+    door.trouble = {}
+    later = door.renew()  # as if the rotation had ended, and others after it
+    store("login", later)
+    (journal,) = run(mine.journals())
+    with pytest.raises(ConflictError, match="login was changed after the rotation started") as raised:
+        run(mine.resume(journal))
+    assert f"rotate --undo --service {ref.service} login` to keep that value" in str(raised.value.hint)
+    assert door.accepts(later)
+    assert run(mine.undo(journal)) is False
+    assert (stored(ref), door.accepts(later), run(mine.journals())) == (later, True, [])
+
+
+def _interrupted(self: RotationMachine, new: Secret, *, back: bool) -> Flow[None]:
+    yield from ()
+    raise DeadlineError("the store did not answer")

@@ -1,0 +1,224 @@
+"""Passwords of real servers of MariaDB and MySQL are rotated: both are valid for a while, and no log shows them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+import pytest
+
+from addons.rotation.campaign import SERVICE, campaign, drawn, full, held_off, rotations, store, stored
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.detection.login import parse_login
+from factorywager.errors import ConflictError, DeadlineError, PlatformError, UnavailableError
+from factorywager.flow.blocking import run
+from factorywager.records.journal import Stage
+from factorywager.testing import DriverConformance
+from factorywager.testing.conformance.drivers import changing
+from harness.servers.databases import PLUGINS, Database
+
+pytestmark = pytest.mark.xdist_group("mariadb")
+
+# MariaDB 11.8 is unpacked before a release, and each MySQL server takes 20 seconds to start.
+EVERY = [pytest.param(each, marks=[pytest.mark.release] * bool(PLUGINS[each])) for each in PLUGINS]
+# The same, with one short test of MySQL in every CI run.  The order decides which tests share a server.
+_SMOKE = [
+    pytest.param(*each.values, marks=pytest.mark.smoke) if each.values == ("caching_sha2_password",) else each
+    for each in EVERY
+]
+
+
+@pytest.fixture(scope="module")
+def server(request: pytest.FixtureRequest) -> Iterator[Database]:
+    server = Database(getattr(request, "param", "mysql_native_password"))
+    yield server
+    server.stop()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", EVERY, indirect=True)
+class TestConformance(DriverConformance):
+    service = SERVICE
+
+    @pytest.fixture
+    def target(self, server: Database) -> Database:
+        return server
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", _SMOKE, indirect=True)
+def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Database) -> None:
+    """The server's cache lets the old password in without the plaintext, but it would not let the new one in."""
+    url = server.renew().partition("?")[0]
+    assert server.accepts(url)
+    ref = store("login", url)
+    task = RotationTask(ref, "mariadb", server.options, overlap=0)
+    if server.is_mysql:
+        with pytest.raises(PlatformError, match=r"not trusted.* add ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE"):
+            run(rotations().rotate(task))
+        assert (stored(ref), server.client(url)) == (url, True)
+    else:
+        assert run(rotations().rotate(task)).stage is Stage.DONE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", _SMOKE, indirect=True)
+def test_rotated_and_taken_back(server: Database) -> None:
+    first = server.renew()
+    ref = store("login", first)
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
+    second = stored(ref)
+    assert server.client(first) is server.overlap
+    assert server.client(second)
+    if journal.stage is not Stage.DONE:
+        journal = run(mine.resume(journal, waits=False))
+    assert (journal.stage, server.client(first), server.client(second)) == (Stage.DONE, False, True)
+    log = (server.folder / "general").read_text()
+    assert f"alter user 'app'@'localhost' identified {'with' if server.is_mysql else 'via'} {server.plugin}" in log
+    assert parse_login(second).password not in log
+    run(mine.undo(journal))
+    assert (stored(ref), server.client(first), server.client(second)) == (first, True, False)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", EVERY, indirect=True)
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_before_every_step(server: Database, undo: bool) -> None:
+    steps = drawn()
+    assert campaign(server, undo=undo, steps=steps) == len(steps)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", EVERY, indirect=True)
+def test_sessions_end_after_a_leak(server: Database) -> None:
+    ref = store("login", server.renew())
+    with server.session(parse_login(stored(ref))) as session:
+        run(rotations().rotate(RotationTask(ref, "mariadb", server.options, leaked=True)))
+        with pytest.raises((PlatformError, UnavailableError)):
+            session.query("select 1")
+    assert server.accepts(stored(ref))
+
+
+@pytest.mark.long
+def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Database) -> None:
+    query = "select id from information_schema.processlist where user = 'root'"
+    held_off(server, partial(full, server.session, query))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", EVERY, indirect=True)
+def test_a_password_that_has_expired(server: Database) -> None:
+    """MySQL refuses it with an error of its own."""
+    ref = store("login", server.renew())
+    with server.session() as session:
+        session.query("alter user app@localhost password expire")
+    assert run(rotations().rotate(RotationTask(ref, "mariadb", server.options))).stage is Stage.DONE
+    assert server.client(stored(ref))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", EVERY, indirect=True)
+def test_a_password_that_others_have_set_does_not_end_early(server: Database) -> None:
+    """The entry is outdated, as on a machine that was off for a while."""
+    first, third = server.renew(), server.renew()
+    ref = store("login", first)
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
+    assert (server.accepts(third), server.accepts(stored(ref))) == (server.overlap, True)
+    if server.overlap:
+        run(mine.resume(journal, waits=False))
+    assert (server.accepts(first), server.accepts(third), server.accepts(stored(ref))) == (False, False, True)
+
+
+@pytest.mark.long
+def test_taking_back_leaves_the_password_that_others_have_set(server: Database) -> None:
+    first, third = server.renew(), server.renew()
+    ref = store("login", first)
+
+    def lose() -> None:
+        raise DeadlineError("the server did not answer")
+
+    interrupted = rotations(changing(drivers.make, "install", after=lose))
+    with pytest.raises(DeadlineError):
+        run(interrupted.rotate(RotationTask(ref, "mariadb", server.options)))
+    interrupted.close()
+    mine = rotations()
+    (journal,) = run(mine.journals())
+    run(mine.undo(journal))
+    assert (server.accepts(third), stored(ref)) == (True, first)
+
+
+@pytest.mark.long
+def test_a_user_with_an_account_for_each_host(server: Database) -> None:
+    """Those with the entry's password follow, and others stay as they are."""
+    url = server.renew()
+    ref = store("login", url)
+    with server.session() as session:
+        session.query(f"create user app@'%' identified by '{parse_login(url).password}'")
+        session.query("create user app@'10.%' identified by 'another one'")
+        session.query("create user app@'11.%' identified via unix_socket")
+        try:
+            run(rotations().rotate(RotationTask(ref, "mariadb", server.options)))
+            assert server.accepts(stored(ref))
+            session.query("drop user app@localhost")
+            assert (server.accepts(url), server.accepts(stored(ref))) == (False, True)
+            ((other,),) = session.query(
+                "select authentication_string = password('another one') from mysql.user "
+                "where user = 'app' and host = '10.%'"
+            )
+            assert other == "1"
+        finally:
+            session.query("drop user app@'%', app@'10.%', app@'11.%'")
+            session.query("create user if not exists app@localhost")
+
+
+@pytest.mark.long
+def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> None:
+    """It wants to look at each new password itself (simple_password_check), and gets none."""
+    url = server.renew()
+    with server.session() as session:
+        session.query("install soname 'simple_password_check'")
+        try:
+            mine = rotations()
+            with pytest.raises(
+                ConflictError, match=r"rejected the request, and nothing was changed: .*ALTER USER failed"
+            ):
+                run(mine.rotate(RotationTask(store("login", url), "mariadb", server.options)))
+            assert (server.accepts(url), run(mine.journals())) == (True, [])
+        finally:
+            session.query("uninstall soname 'simple_password_check'")
+
+
+@pytest.mark.long
+def test_what_cannot_be_rotated(server: Database) -> None:
+    url = server.renew()
+    mine = rotations()
+    with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* denied"):
+        run(mine.rotate(RotationTask(store("a", url), "mariadb", {})))
+    with pytest.raises(ConflictError, match="user nobody not found"):
+        run(mine.rotate(RotationTask(store("b", url.replace("app", "nobody")), "mariadb", server.options)))
+    with server.session() as session:
+        ways = f"unix_socket or mysql_native_password using password('{parse_login(url).password}')"
+        session.query(f"alter user app@localhost identified via {ways}")
+    with pytest.raises(ConflictError, match="a different authentication plugin"):
+        run(mine.rotate(RotationTask(store("c", url), "mariadb", server.options)))
+    assert (server.accepts(url), run(mine.journals())) == (True, [])
+
+
+@pytest.mark.long
+def test_what_a_new_password_would_change_besides(server: Database) -> None:
+    ref = store("login", server.renew())
+    mine, task = rotations(), RotationTask(ref, "mariadb", server.options)
+    with server.session() as session:
+        session.query("set global read_only = 1")
+        try:
+            with pytest.raises(ConflictError, match="the server is read-only; it may be a replica"):
+                run(mine.rotate(task))
+        finally:
+            session.query("set global read_only = 0")
+        session.query("alter user app@localhost identified by ''")
+    with pytest.raises(ConflictError, match="'app'@'localhost' has no password"):
+        run(mine.rotate(task))
+    assert run(mine.journals()) == []

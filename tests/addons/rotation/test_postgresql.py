@@ -1,0 +1,363 @@
+"""Passwords of a real PostgreSQL server are rotated, and no password reaches its log."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any
+
+import pytest
+
+from addons.rotation.campaign import SERVICE, campaign, drawn, full, held_off, operations, rotations, store, stored
+from factorywager.addons.databases.postgresql.scram import verifier
+from factorywager.addons.databases.postgresql.session import PostgreSQLSession
+from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.record import RotationState
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.api import database
+from factorywager.cli.main import main
+from factorywager.detection.login import Login, parse_login
+from factorywager.errors import AuthenticationError, ConflictError, DeadlineError, PlatformError, UnavailableError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.records.journal import Stage
+from factorywager.testing import DriverConformance
+from factorywager.testing.conformance.drivers import changing
+from harness.parts import require
+from harness.servers.postgres import ADMIN, Postgres
+
+pytestmark = pytest.mark.xdist_group("postgres")
+
+
+@pytest.fixture(scope="module", params=["system", pytest.param("newest", marks=pytest.mark.long)])
+def server(request: pytest.FixtureRequest) -> Iterator[Postgres]:
+    server = Postgres(newest=request.param == "newest")
+    server.query(*(f"create role {role} login" for role in ("app", "app_a", "app_b")))
+    yield server
+    server.stop()
+
+
+class Role:
+    """One role, or two that take turns, for `campaign`."""
+
+    driver = "postgresql"
+
+    def __init__(self, server: Postgres, options: Mapping[str, Any]) -> None:
+        self.options = options
+        self.overlap = "roles" in options
+        self._server = server
+        self._user, *self._others = options.get("roles", ["app"])
+
+    def renew(self) -> str:
+        login = Login(self._user, os.urandom(8).hex())
+        others = [f"alter role {role} password null" for role in self._others]
+        self._server.query(f"alter role {login.user} password '{verifier(login.password)}'", *others)
+        if "admin" in self.options:
+            store("admin", self._server.url(ADMIN))
+        return self._server.url(login)
+
+    def accepts(self, value: str) -> bool:
+        try:
+            with self._server.session(parse_login(value)):
+                return True
+        except AuthenticationError:
+            return False
+
+
+_WAYS: dict[str, dict[str, Any]] = {
+    "by itself": {},
+    "by another": {"admin": "admin"},
+    "two roles": {"admin": "admin", "roles": ["app_a", "app_b"]},
+}
+
+
+@pytest.mark.long
+class TestConformance(DriverConformance):
+    service = SERVICE
+
+    @pytest.fixture(params=["by itself", "two roles"])
+    def target(self, server: Postgres, request: pytest.FixtureRequest) -> Role:
+        return Role(server, _WAYS[request.param])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("way", [pytest.param(way, marks=[pytest.mark.smoke] * (way == "by itself")) for way in _WAYS])
+def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
+    role = Role(server, _WAYS[way])
+    first = role.renew()
+    ref = store("login", first)
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
+    second = stored(ref)
+    assert (journal.stage, _psql(first), _psql(second)) == (Stage.DONE, False, True)
+    assert parse_login(second).password not in server.log
+    assert "SCRAM-SHA-256$" in server.log
+    run(mine.undo(journal))
+    assert (stored(ref), _psql(first), _psql(second)) == (first, True, False)
+
+
+def _psql(url: str) -> bool:
+    """Whether the server's own client can log in."""
+    (psql,) = require("psql")
+    done = subprocess.run([psql, "-Atwc", "select 1", url], capture_output=True, text=True, timeout=60)
+    assert done.stdout == "1\n" or "password authentication failed" in done.stderr, done.stderr
+    return done.returncode == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_when_the_server_has_just_heard_of_the_new_password(server: Postgres, undo: bool) -> None:
+    assert campaign(Role(server, _WAYS["by another"]), undo=undo, steps=(7,)) == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+@pytest.mark.parametrize("way", _WAYS)
+def test_killed_before_every_step(server: Postgres, way: str, undo: bool) -> None:
+    steps = drawn()
+    assert campaign(Role(server, _WAYS[way]), undo=undo, steps=steps) == len(steps)
+
+
+@pytest.mark.long
+def test_a_password_alone_and_the_url_that_holds_it(server: Postgres) -> None:
+    url = Role(server, {}).renew()
+    ref, other = store("password", parse_login(url).password), store("url", url)
+    without = server.url(Login("app", "")).replace(":@", "@")
+    run(rotations().rotate(RotationTask(ref, "postgresql", {"url": without}, also=("url",))))
+    assert parse_login(stored(other)) == ("app", stored(ref))
+    assert _psql(stored(other))
+
+
+@pytest.mark.long
+def test_sessions_outlive_a_password_unless_it_leaked(server: Postgres) -> None:
+    role = Role(server, _WAYS["two roles"])
+    ref = store("login", role.renew())
+    mine = rotations()
+    with server.session(parse_login(stored(ref))) as session:
+        journal = run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
+        assert journal.items[0].state is RotationState.DRAINING  # the old role is still in use
+        assert session.query("select 1") == [["1"]]
+        run(mine.resume(journal, waits=False))
+        assert session.query("select 1") == [["1"]]
+    with server.session(parse_login(stored(ref))) as session:
+        run(mine.rotate(RotationTask(ref, "postgresql", role.options, leaked=True)))
+        with pytest.raises((PlatformError, UnavailableError)):
+            session.query("select 1")
+
+
+@pytest.mark.long
+def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Postgres) -> None:
+    query = "select pid from pg_stat_activity where backend_type = 'client backend'"
+    held_off(Role(server, _WAYS["by another"]), partial(full, server.session, query))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres, undo: bool) -> None:
+    role = Role(server, _WAYS["by another"])
+    ref = store("login", role.renew())
+
+    def lose() -> None:
+        raise DeadlineError("the server did not answer")
+
+    interrupted = rotations(changing(drivers.make, "install", before=lose))
+    with pytest.raises(DeadlineError):
+        run(interrupted.rotate(RotationTask(ref, "postgresql", role.options)))
+    interrupted.close()
+    mine = rotations()
+    (journal,) = run(mine.journals())
+    third = role.renew()
+    go_on = mine.undo if undo else mine.resume
+    with pytest.raises(ConflictError, match="the password of app was changed by someone else"):
+        run(go_on(journal))
+    assert role.accepts(third)
+    run(go_on(journal, force=True))
+    assert (role.accepts(stored(ref)), role.accepts(third)) == (True, False)
+
+
+@pytest.mark.long
+def test_a_url_with_a_host_name_and_a_port(server: Postgres) -> None:
+    first = Role(server, {}).renew().replace("127.0.0.1", "localhost")
+    ref = store("url", first)
+    assert main(["--store", "vault", "rotate", "url", "--service", SERVICE]) == 0
+    assert (_psql(first), _psql(stored(ref))) == (False, True)
+
+
+@pytest.mark.long
+def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
+    role = Role(server, {})
+    login = parse_login(role.renew())
+    trusted = f"?sslmode=verify-full&sslrootcert={server.authority.file}"
+    mine = rotations()
+    ref = store("login", server.url(login) + trusted)
+    run(mine.rotate(RotationTask(ref, "postgresql", {})))
+    assert stored(ref).endswith(trusted)
+    assert _psql(stored(ref))
+    other = store("other", stored(ref).replace(trusted, "?sslmode=verify-full&sslrootcert=system"))
+    with pytest.raises(PlatformError, match=r"the certificate of 127.0.0.1:\d+ is not trusted: "):
+        run(mine.rotate(RotationTask(other, "postgresql", {})))
+
+
+@pytest.mark.long
+def test_what_store_db_has_stored_names_its_driver(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its user and its database have characters that a URL has to encode."""
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    server.query("create role \"me@corp\" login password 'made-up'", 'create database "shop/eu"')
+    place = f"127.0.0.1:{server.port}/shop%2Feu"
+    for service, first in ((SERVICE, "db"), ("com.example.migrated", "database")):
+        last = "database" if first == "db" else "name"
+        values = {
+            "host": "127.0.0.1",
+            "port": str(server.port),
+            "user": "me@corp",
+            "password": "made-up",
+            last: "shop/eu",
+        }
+        run(operations().set_many(service, {f"{first}-{name}": Secret(value) for name, value in values.items()}))
+        assert main(["rotate", f"{first}-password", "--service", service]) == 0
+        found = run(database.load(operations(), service))
+        assert found.url_without_password() == f"postgresql://me%40corp@{place}"
+        assert found.password != Secret("made-up")
+        assert _psql(found.url().reveal())
+        server.query("alter role \"me@corp\" password 'made-up'")
+
+
+@pytest.mark.long
+def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
+    role = Role(server, _WAYS["by another"])
+    ref = store("login", role.renew())
+    third = role.renew()  # the server refuses what is stored, which is found out before anything is done
+    run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
+    assert (role.accepts(stored(ref)), role.accepts(third)) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"roles": ["app_a"]}, "requires exactly two roles"),
+        ({"url": "mysql://me@host"}, "does not contain a server address"),
+        ({"admin": "nothing"}, "secret not found"),
+    ],
+)
+def test_options_that_say_too_little(options: dict[str, Any], message: str) -> None:
+    ref = store("password", "made-up")
+    with pytest.raises(Exception, match=message):
+        run(rotations().rotate(RotationTask(ref, "postgresql", options)))
+    assert stored(Ref(SERVICE, "password")) == "made-up"
+
+
+@pytest.mark.long
+def test_one_who_may_not_change_the_password(server: Postgres) -> None:
+    role = Role(server, {"admin": "other"})
+    first = role.renew()
+    store("other", Role(server, {"roles": ["app_a"]}).renew())
+    mine = rotations()
+    with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* permission"):
+        run(mine.rotate(RotationTask(store("login", first), "postgresql", role.options)))
+    assert (role.accepts(first), run(mine.journals())) == (True, [])
+
+
+@pytest.mark.long
+def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Neon's error is mocked, with the text that its users report."""
+    role = Role(server, {})
+    first = role.renew()
+    query, sent = PostgreSQLSession.query, []
+
+    def query_neon(session: PostgreSQLSession, text: str) -> Any:
+        sent.append(text)
+        if text == "commit":
+            raise PlatformError('{"error":"Neon only supports being given plaintext passwords"}', native="XX000")
+        return query(session, text)
+
+    monkeypatch.setattr(PostgreSQLSession, "query", query_neon)
+    mine = rotations()
+    with pytest.raises(ConflictError, match="only accepts new passwords in plaintext") as caught:
+        run(mine.rotate(RotationTask(ref := store("login", first), "postgresql", {})))
+    assert "Neon console" in (caught.value.hint or "")
+    assert ["SCRAM-SHA-256$" in text for text in sent if text.startswith("alter role")] == [True]
+    assert (stored(ref), role.accepts(first), run(mine.journals())) == (first, True, [])
+
+
+@pytest.mark.external
+def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
+    """No login is left that could: the rotation stays, and names what it needs."""
+    role = Role(server, {})
+    ref = store("login", role.renew())
+    role.renew()
+    with pytest.raises(ConflictError, match="rejects all known credentials"):
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("demanded", "begins"), [("md5", "md5"), ("scram-sha-256", "SCRAM-SHA-256$4096:")])
+def test_the_server_chooses_how_it_keeps_a_password(server: Postgres, demanded: str, begins: str) -> None:
+    """As with psql's ``\\password``; unless a login by such a password would be refused (pg_hba.conf)."""
+    server.allow(demanded)
+    server.query("alter system set password_encryption = 'md5'", "select pg_reload_conf()")
+    try:
+        ref = store("login", Role(server, {}).renew())
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+        assert _psql(stored(ref))
+        with server.session() as session:
+            ((kept,),) = session.query("select rolpassword from pg_authid where rolname = 'app'")
+        assert str(kept).startswith(begins)
+    finally:
+        server.query("alter system reset password_encryption", "select pg_reload_conf()")
+        server.allow("scram-sha-256")
+
+
+@pytest.mark.long
+def test_a_role_without_a_password_gets_none(server: Postgres) -> None:
+    role = Role(server, {"admin": "admin"})
+    ref = store("login", role.renew())
+    server.query("alter role app password null")
+    with pytest.raises(ConflictError, match="app has no password"):
+        run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
+    assert not role.accepts(stored(ref))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("asks", [True, False], ids=["auth_query", "auth_file"])
+def test_through_a_pooler(server: Postgres, asks: bool) -> None:
+    """PgBouncer refuses a password with a code of its own; from a file, it knows the old one only."""
+    login = parse_login(Role(server, {}).renew())
+    with server.pooled(login, asks=asks) as url:
+        ref = store("login", url)
+        if asks:
+            run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+            assert stored(ref) != url
+            assert _psql(stored(ref))
+        else:
+            with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
+                run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+            assert (stored(ref), _psql(server.url(login)), run(rotations().journals())) == (url, True, [])
+
+
+@pytest.mark.long
+def test_a_password_that_a_pooler_does_not_know_is_not_lost(server: Postgres) -> None:
+    """The stored one was outdated, so nothing can be taken back: only the entry has what the server accepts now."""
+    role = Role(server, _WAYS["by another"])
+    outdated = parse_login(role.renew())
+    login = parse_login(role.renew())
+    with server.pooled(login, asks=False) as url:
+        ref = store("login", url.replace(login.password, outdated.password))
+        with pytest.raises(ConflictError, match="was set on the target and stored"):
+            run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
+        assert role.accepts(server.url(parse_login(stored(ref))))
+
+
+@pytest.mark.long
+def test_a_standby_is_noticed_before_anything_is_done() -> None:
+    standby = Postgres(standby=True)
+    try:
+        ref, mine = store("login", standby.url(ADMIN)), rotations()
+        for look in (mine.check_writable, mine.rotate):
+            with pytest.raises(ConflictError, match="the server is a read-only standby") as raised:
+                run(look(RotationTask(ref, "postgresql", {})))
+            assert "for the primary (options=admin=NAME)" in str(raised.value.hint)
+        assert (stored(ref), run(mine.journals())) == (standby.url(ADMIN), [])
+    finally:
+        standby.stop()

@@ -1,0 +1,313 @@
+"""Passwords of real Redis and Valkey servers are rotated: both are valid for a while, and no listener sees one."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from addons.rotation.campaign import SERVICE, campaign, drawn, held_off, rotations, store, stored
+from factorywager.addons.databases.redis_session import RedisSession
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.cli.main import main
+from factorywager.detection.login import Login, parse_login
+from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.records.journal import Stage
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.testing import DriverConformance
+from harness.conda import install_programs
+from harness.parts import require
+from harness.process import PATIENCE, Process, eventually
+from harness.servers.ports import free_ports
+
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("redis")]
+
+ADMIN = Login("default", "made-up-admin-password")
+
+
+class Server:
+    """Redis with one user, for `campaign`."""
+
+    driver = "redis"
+    overlap = True
+
+    def __init__(self, program: str, folder: Path) -> None:
+        self._program = program
+        self.folder = folder
+        (self.port,) = free_ports(1)
+        self.options: dict[str, Any] = {"admin": "admin"}
+        (folder / "users.acl").write_text(f"user default on >{ADMIN.password} ~* &* +@all\n")
+        self.start()
+
+    def start(self) -> None:
+        words = [f"--port {self.port}", "--bind 127.0.0.1", "--appendonly no", f"--aclfile {self.folder}/users.acl"]
+        argv = [self._program, *" ".join(words).split(), "--save", "", "--dir", str(self.folder)]
+        self.process = Process(argv, env={"PATH": os.environ["PATH"]})
+        self.process.wait_for_line("Ready to accept connections", within=60)
+
+    def url(self, login: Login) -> str:
+        return f"redis://{login.user}:{login.password}@127.0.0.1:{self.port}/0"
+
+    def session(self, login: Login = ADMIN) -> RedisSession:
+        return RedisSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+
+    def renew(self) -> str:
+        login = Login("app", os.urandom(8).hex())
+        with self.session() as session:
+            session.command("ACL", "SETUSER", "app", "reset", "on", f">{login.password}", "~*", "+@all", "-@admin")
+        store("admin", self.url(ADMIN))
+        return self.url(login)
+
+    def accepts(self, value: str) -> bool:
+        try:
+            with self.session(parse_login(value)):
+                return True
+        except AuthenticationError:
+            return False
+
+
+@pytest.fixture(scope="module", params=["redis", pytest.param("valkey", marks=pytest.mark.long)])
+def program(request: pytest.FixtureRequest) -> str:
+    if request.param == "valkey":
+        return str(install_programs("valkey") / "valkey-server")
+    return require("redis-server")[0]
+
+
+@pytest.fixture(scope="module")
+def server(program: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    server = Server(program, tmp_path_factory.mktemp("redis"))
+    yield server
+    server.process.stop()
+
+
+def test_an_error_does_not_repeat_what_was_sent(server: Server) -> None:
+    """As for AUTH on a server that has renamed it."""
+    with server.session() as session, pytest.raises(PlatformError, match="unknown command 'HIDDEN'") as caught:
+        session.command("HIDDEN", "app", "made-up")
+    assert "made-up" not in f"{caught.value} {caught.value.native}"
+
+
+def _client(url: str) -> bool:
+    """Whether Redis's own client can log in."""
+    (program,) = require("redis-cli")
+    done = subprocess.run([program, "--no-auth-warning", "-u", url, "PING"], capture_output=True, text=True, timeout=60)
+    return done.stdout == "PONG\n"
+
+
+class TestConformance(DriverConformance):
+    service = SERVICE
+
+    @pytest.fixture
+    def target(self, server: Server) -> Server:
+        return server
+
+
+@pytest.mark.smoke
+def test_rotated_and_kept_by_a_server_that_starts_anew(server: Server) -> None:
+    first = server.renew()
+    ref = store("login", first)
+    mine = rotations()
+    with server.session() as listener:
+        listener.command("MONITOR")
+        journal = run(mine.rotate(RotationTask(ref, "redis", server.options)))
+        heard = str(listener._stream._reader.peek())
+    second = stored(ref)
+    assert "(redacted)" in heard
+    assert parse_login(second).password not in heard
+    server.process.stop()
+    server.start()
+    assert (journal.stage, _client(first), _client(second)) == (Stage.DONE, False, True)
+    run(mine.undo(journal))
+    assert (stored(ref), _client(first), _client(second)) == (first, True, False)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_before_every_step(server: Server, undo: bool) -> None:
+    steps = drawn()
+    assert campaign(server, undo=undo, steps=steps) == len(steps)
+
+
+def test_both_are_valid_and_sessions_end_after_a_leak(server: Server) -> None:
+    first = server.renew()
+    ref = store("login", first)
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "redis", server.options, overlap=3600)))
+    assert server.accepts(first)
+    assert server.accepts(stored(ref))
+    run(mine.resume(journal, waits=False))
+    with server.session(parse_login(stored(ref))) as session:
+        run(mine.rotate(RotationTask(ref, "redis", server.options, leaked=True)))
+        with pytest.raises((UnavailableError, PlatformError)):
+            session.command("PING")
+
+
+def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server) -> None:
+    @contextmanager
+    def busy() -> Iterator[None]:
+        with server.session() as session:
+            session.command("CONFIG", "SET", "maxclients", "1")
+            try:
+                yield
+            finally:
+                session.command("CONFIG", "SET", "maxclients", "1000")
+
+    held_off(server, busy)
+
+
+@pytest.fixture
+def other(program: str, tmp_path: Path) -> Iterator[Callable[..., str]]:
+    """Starts a server with these options; returns the URL of its user, whose password is the second word of them."""
+    started = []
+
+    def start(*words: str) -> str:
+        (port,) = free_ports(1)
+        common = f"--port {port} --bind 127.0.0.1 --repl-diskless-sync-delay 0 --dir {tmp_path}"
+        argv = [program, *words, *common.split(), "--save", ""]
+        started.append(Process(argv, env={"PATH": os.environ["PATH"]}))
+        started[-1].wait_for_line("Ready to accept connections", within=60)
+        return f"redis://default:{FIRST}@127.0.0.1:{port}/0"
+
+    yield start
+    for process in started:
+        process.stop()
+
+
+FIRST = "made-up-4711"
+
+
+def test_a_server_that_would_forget_the_change(other: Callable[..., str], capfd: pytest.CaptureFixture[str]) -> None:
+    """As most compose files start it."""
+    url = other("--requirepass", FIRST)
+    ref = store("cache", url)
+    for more in (["--dry-run"], [], ["--leaked"]):
+        assert main(["--store", "vault", "rotate", "cache", "--service", SERVICE, *more]) == ConflictError.exit_status
+        said = capfd.readouterr().err
+        assert "would lose the new password on restart" in said
+        assert "fw rotate NAME --driver by-hand" in said
+    assert (stored(ref), _client(url), run(rotations().journals())) == (url, True, [])
+
+
+@pytest.mark.parametrize("where", ["file", "command line"])
+def test_a_server_with_a_configuration_of_its_own(other: Callable[..., str], tmp_path: Path, where: str) -> None:
+    config = tmp_path / "redis.conf"
+    config.write_text(f"requirepass {FIRST}\n" if where == "file" else "maxclients 100\n")
+    url = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
+    ref = store("cache", url)
+    run(rotations().rotate(RotationTask(ref, "redis", {})))
+    again = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
+    new = parse_login(stored(ref)).password
+    assert (_client(again), _client(again.replace(FIRST, new))) == (False, True)
+
+
+WORKER = "user worker on >made-up ~* +@all"
+
+
+@pytest.mark.parametrize(
+    ("main_line", "included", "words"),
+    [
+        ("include {}/users.conf", WORKER, []),
+        ("include {}/user*.conf", WORKER, []),
+        ("include {}/users.conf", f"user default on >{FIRST} ~* &* +@all", []),
+        ("", "", ["--user", "worker", "on", ">made-up"]),
+    ],
+    ids=["include", "wildcard", "default user", "command line"],
+)
+def test_a_rewrite_that_would_stop_the_server_from_starting(
+    other: Callable[..., str], tmp_path: Path, main_line: str, included: str, words: list[str]
+) -> None:
+    config, text = tmp_path / "redis.conf", f"requirepass {FIRST}\n{main_line.format(tmp_path)}\n"
+    config.write_text(text)
+    (tmp_path / "users.conf").write_text(f"{included}\n")
+    url = other(str(config), *words)
+    ref = store("cache", url)
+    with pytest.raises(ConflictError, match="could prevent the server from restarting"):
+        run(rotations().rotate(RotationTask(ref, "redis", {})))
+    assert (stored(ref), config.read_text(), _client(url)) == (url, text, True)
+    assert _client(other(str(config), *words))
+
+
+def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
+    other: Callable[..., str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    config = tmp_path / "redis.conf"
+    config.write_text(f"include {tmp_path}/limits.conf\nrequirepass {FIRST}\n{WORKER}\n")
+    (tmp_path / "limits.conf").write_text("maxclients 100\n")
+    ref = store("cache", other(str(config)))
+    mine = rotations()
+    for _ in range(2):
+        run(mine.rotate(RotationTask(ref, "redis", {})))
+    assert _client(other(str(config)).replace(FIRST, parse_login(stored(ref)).password))
+    monkeypatch.setattr("factorywager.addons.rotation.drivers.redis_config.is_localhost", lambda host: False)
+    with pytest.raises(ConflictError, match="users may be defined in an included file"):
+        run(mine.rotate(RotationTask(ref, "redis", {})))
+
+
+def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path) -> None:
+    config = tmp_path / "redis.conf"
+    config.write_text(f"requirepass {FIRST}\n")
+    url = other(str(config))
+    config.unlink()
+    config.mkdir()  # nobody can write it now, not even root
+    ref = store("cache", url)
+    with pytest.raises(ConflictError, match="cannot save its configuration, so it would lose the new password"):
+        run(rotations().rotate(RotationTask(ref, "redis", {})))
+    assert (stored(ref), _client(url)) == (url, True)
+
+
+def test_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) -> None:
+    mine = rotations()
+    (tmp_path / "redis.conf").write_text("")
+    url = other(str(tmp_path / "redis.conf"))
+    with pytest.raises(ConflictError, match="default has no password"):
+        run(mine.rotate(RotationTask(store("open", url), "redis", {})))
+
+
+def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
+    """Redis copies keys to a replica, and no users: after a failover, it would refuse a new password."""
+    mine = rotations()
+    first = other("--requirepass", FIRST)
+    port = first.rpartition(":")[2].partition("/")[0]
+    login = ("--masteruser", "copier", "--masterauth", "made-up")
+
+    def session(url: str) -> RedisSession:
+        port = int(url.rpartition(":")[2].partition("/")[0])
+        return RedisSession("127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+
+    def is_followed() -> bool:
+        with session(first) as connection:
+            return b"state=online" in bytes(connection.command("INFO", "replication"))  # type: ignore[arg-type]
+
+    with session(first) as connection:
+        connection.command("ACL", "SETUSER", "copier", "on", ">made-up", "+psync", "+replconf", "+ping")
+    second = other("--requirepass", FIRST, *login, "--replicaof", "127.0.0.1", port)
+    eventually(is_followed, "the replica follows", within=60)
+    with session(first) as connection:
+        connection.command("ACL", "SETUSER", "app", "on", ">made-up")
+        connection.command("WAIT", "1", "60000")
+    with session(second) as connection:
+        assert connection.command("ACL", "GETUSER", "app") is None
+    (bus,) = free_ports(1)  # usually the server's own port and 10,000, which another program may have
+    alone = other("--requirepass", FIRST, "--cluster-enabled", "yes", "--cluster-port", str(bus))
+    for name, url in {"first": first, "second": second, "alone": alone}.items():
+        with pytest.raises(ConflictError, match="the server uses replication or Redis Cluster"):
+            run(mine.rotate(RotationTask(store(name, url), "redis", {})))
+
+
+def test_no_such_user_and_no_right_to_change_one(server: Server) -> None:
+    url = server.renew()
+    mine = rotations()
+    with pytest.raises(ConflictError, match="user nobody not found"):
+        run(mine.rotate(RotationTask(store("a", url.replace("app", "nobody")), "redis", server.options)))
+    with pytest.raises(
+        ConflictError, match=r"the server rejected the request, and nothing was changed: .* no permission"
+    ):
+        run(mine.rotate(RotationTask(store("b", url), "redis", {})))
+    assert (server.accepts(url), run(mine.journals())) == (True, [])

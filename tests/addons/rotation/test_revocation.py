@@ -1,0 +1,259 @@
+"""Old values end at their issuer, if it revokes what it is sent.  The issuer is always a double on this machine."""
+
+from __future__ import annotations
+
+import base64
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.campaign import operations
+from factorywager.addons.rotation import revocation
+from factorywager.addons.rotation.commands.revoking import parse_issuer_url
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.model import Secret
+from harness.command_line import CommandLine
+from harness.mocks.issuers import GITHUB, ISSUERS, Issuer
+from harness.terminal import Terminal
+
+OTHER = "ghp_" + "b" * 36
+
+
+@pytest.fixture
+def issuer(request: pytest.FixtureRequest) -> Iterator[Issuer]:
+    """The one that the test names, which knows one credential; GitHub without a name."""
+    token, answer = ISSUERS[getattr(request, "param", "GitHub")]
+    made = Issuer(answer, token)
+    yield made
+    made.stop()
+
+
+@pytest.mark.parametrize("issuer", ISSUERS, indirect=True)
+def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.FixtureRequest) -> None:
+    name = request.node.callspec.params["issuer"]
+    (token,) = issuer.valid
+    login = base64.b64encode(f"user:{token}".encode()).decode()
+    docker = revocation.find_secrets(Secret(f'{{"auths": {{"example.com": {{"auth": "{login}"}}}}}}'), issuer.url)
+    (issued,), others = revocation.find_secrets(Secret(f"https://user:{token}@example.com/"), issuer.url)
+    assert (docker, others) == (([issued], []), [])
+    assert (issued.interface.issuer, issued.credential, issued.at) == (name, token, issuer.url)
+    assert run(revocation.revoke(operations(), issued))
+    assert issuer.valid == set()
+    assert not run(revocation.revoke(operations(), issued))  # another server may have made it
+    issuer.refuses = 503
+    with pytest.raises(PlatformError, match="returned HTTP 503; the old value may or may not be revoked"):
+        run(revocation.revoke(operations(), issued))
+
+
+@pytest.mark.parametrize("value", ["made-up-9Xc4bY81", "sk_live_" + "a1B2" * 6, "xoxb-1234567890-abcdefABCDEFabcdef"])
+def test_what_no_issuer_revokes_is_sent_to_nobody(value: str) -> None:
+    """Slack would take the bot of a bot's token out of its channels, and the new token is of the same bot."""
+    assert revocation.find_secrets(Secret(value), None).issued == []
+
+
+def test_an_address_without_tls_is_one_on_this_machine() -> None:
+    assert parse_issuer_url("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
+    assert parse_issuer_url("https://gitlab.example.com") == "https://gitlab.example.com:443"
+    assert parse_issuer_url("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
+    with pytest.raises(ArgumentValueError, match="the issuer's URL is invalid"):
+        parse_issuer_url("https://example.com/gitlab?x=1")
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
+        parse_issuer_url("http://gitlab.example.com")
+
+
+@pytest.fixture
+def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
+    """A token that stands in a file and was replaced after that."""
+    (command.directory / "notes").write_text(GITHUB)
+    assert command("set", "token", stdin=GITHUB.encode()).status == 0
+    done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
+    assert (done.status, issuer.requests) == (0, [])  # there was no prompt
+    assert "the old value stays valid until it is revoked. Delete it in GitHub" in done.err
+    assert "fw revoke token" in done.err
+    return command
+
+
+def test_a_script_has_the_old_value_revoked(leaked: CommandLine, issuer: Issuer) -> None:
+    for options, status in ((("--dry-run",), 0), ((), 9)):
+        assert leaked("revoke", "token", "--at", issuer.url, *options).status == status
+        assert issuer.requests == []
+    assert leaked("scan", "notes").status == 20
+    done = leaked("revoke", "token", "--at", issuer.url, "--yes")
+    assert (done.status, issuer.valid) == (0, set())
+    assert "GitHub revoked the old value of com.factorywager.cli/token" in done.err
+    assert leaked("scan", "notes").status == 0
+    assert leaked("scan", "notes", "--earlier").status == 20
+
+
+def test_a_value_that_another_entry_has_is_not_revoked(leaked: CommandLine, issuer: Issuer) -> None:
+    url = f"https://user:{GITHUB}@example.com/"
+    assert leaked("set", "remote", "--service", "com.example.other", stdin=url.encode()).status == 0
+    done = leaked("revoke", "token", "--at", issuer.url, "--yes")
+    assert (done.status, issuer.requests) == (12, [])
+    assert "still used by com.example.other/remote" in done.err
+
+
+_LOGIN = base64.b64encode(f"user:{GITHUB}".encode()).decode()
+
+
+@pytest.mark.parametrize(
+    "present",
+    [f"{GITHUB}\n\n", f"//npm.example.com/:_authToken={GITHUB}", f'{{"auths": {{"ghcr.io": {{"auth": "{_LOGIN}"}}}}}}'],
+)
+def test_a_credential_that_is_still_in_use_is_not_old(present: str, leaked: CommandLine, issuer: Issuer) -> None:
+    """Only what stands around it was changed."""
+    assert leaked("set", "token", stdin=present.encode()).status == 0
+    assert leaked("revoke", "token", "--at", issuer.url, "--yes").status == 12
+    assert issuer.requests == []
+    assert b"old value" not in leaked("scan", "notes").out
+
+
+def test_a_value_that_was_restored_is_not_old(leaked: CommandLine, issuer: Issuer) -> None:
+    assert leaked("restore", "token", "1").status == 0
+    done = leaked("revoke", "token", "--done")
+    assert done.status == 0
+    assert leaked("scan", "notes").status == 20  # it is the present one
+    assert issuer.requests == []
+
+
+@pytest.mark.parametrize(("answer", "is_sent"), [("y", True), ("", False)])
+def test_a_person_is_asked_before_anything_is_sent(
+    answer: str, is_sent: bool, leaked: CommandLine, issuer: Issuer, tmp_path: Path
+) -> None:
+    line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
+    terminal = Terminal(line, env=leaked.env, directory=tmp_path, size=(200, 50))
+    terminal.expect(f"to {issuer.url} so that GitHub revokes it? [y/N]:")
+    terminal.type(f"{answer}\n")
+    if not is_sent:
+        terminal.expect("Have you revoked it? [y/N]:")
+        terminal.type("\n")
+    assert terminal.end() == (0 if is_sent else 9)
+    assert bool(issuer.requests) is is_sent
+
+
+@pytest.mark.parametrize("refuses", [0, 503])
+def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, issuer: Issuer) -> None:
+    assert command("set", "token", stdin=GITHUB.encode()).status == 0
+    issuer.refuses = refuses
+    line = [sys.executable, "-m", "factorywager", "rotate", "token", "--leaked", "--at", issuer.url]
+    terminal = Terminal(line, env=command.env, directory=command.directory, size=(200, 50))
+    terminal.expect("New value for token: ")
+    terminal.type(f"{OTHER}\n")
+    terminal.expect("rotated com.factorywager.cli/token")
+    terminal.expect(f"to {issuer.url} so that GitHub revokes it? [y/N]:")
+    terminal.type("y\n")
+    terminal.expect("the old value stays valid until it is revoked" if refuses else "GitHub revoked the old value")
+    assert terminal.end() == 0  # the entry has its new value
+
+
+def _replace_token(command: CommandLine, issuer: Issuer) -> None:
+    (token,) = issuer.valid
+    for value in (token, PASSWORD):
+        assert command("set", "token", stdin=value.encode()).status == 0
+
+
+@pytest.mark.parametrize("issuer", ["crates.io"], indirect=True)
+def test_a_token_with_scopes_must_be_revoked_by_hand(command: CommandLine, issuer: Issuer) -> None:
+    _replace_token(command, issuer)
+    issuer.refuses = 403
+    done = command("revoke", "token", "--at", issuer.url, "--yes")
+    assert done.status == 9
+    assert "the token has scopes" in done.err
+    assert "Account Settings, API Tokens" in done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("issuer", ["Google"], indirect=True)
+def test_the_user_is_told_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
+    _replace_token(command, issuer)
+    assert "same grant" in command("revoke", "token", "--at", issuer.url, "--dry-run").err
+    line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
+    terminal = Terminal(line, env=command.env, directory=command.directory, size=(80, 50))
+    terminal.expect("[y/N]:")
+    assert "including refresh tokens" in " ".join(terminal.screen.split())
+    terminal.type("y\n")
+    assert (terminal.end(), issuer.valid) == (0, set())
+
+
+READ, WRITE = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
+PASSWORD = "Vx8Rm2Kq9TzLw4"
+
+
+@pytest.fixture
+def gitlab() -> Iterator[Issuer]:
+    made = Issuer(ISSUERS["GitLab"][1], READ, WRITE)
+    yield made
+    made.stop()
+
+
+def _replace(command: CommandLine, old: str, new: str = "made-up-new-value") -> None:
+    for value in (old, new):
+        assert command("set", "ci", stdin=value.encode()).status == 0
+
+
+def _is_searched(command: CommandLine, secret: str) -> bool:
+    (command.directory / "copy.txt").write_text(f"{secret}\n")
+    return {0: False, 20: True}[command("scan", "copy.txt").status]
+
+
+@pytest.mark.parametrize(
+    "old",
+    [
+        json.dumps({"read": READ, "write": WRITE}),
+        f"{READ},{WRITE}",
+        f"READ_TOKEN={READ}\nWRITE_TOKEN={WRITE}\nHOST=gitlab.example.com",
+    ],
+)
+@pytest.mark.long
+def test_every_token_in_a_value_is_revoked(old: str, command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, old)
+    assert _is_searched(command, WRITE)
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.valid) == (0, set())
+    assert not _is_searched(command, WRITE)
+
+
+@pytest.mark.long
+def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"token": READ, "password": PASSWORD}))
+    for _ in range(2):  # the second attempt does not send the token again
+        done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+        assert (done.status, len(gitlab.requests)) == (9, 1)
+        assert "Revoke the other secrets in it with their issuers" in done.err
+    assert (_is_searched(command, READ), _is_searched(command, PASSWORD)) == (False, True)
+    assert command("revoke", "ci", "--done").status == 0
+    assert not _is_searched(command, PASSWORD)
+
+
+@pytest.mark.long
+def test_a_token_that_stays_in_use_does_not_protect_the_other(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.valid) == (12, {READ})
+    assert "GitLab revoked token 2 in the old value" in done.err
+
+
+def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.requests) == (9, [])
+    assert "tokens from several issuers" in done.err
+
+
+@pytest.mark.parametrize("other", [PASSWORD, "sk_live_" + "a1B2" * 6])
+@pytest.mark.parametrize("form", ["{} {}", "{},{}", "{}\n{}", '["{}", "{}"]', "TOKEN={}\nSECRET={}"])
+def test_a_secret_that_no_issuer_revokes_is_noticed(form: str, other: str) -> None:
+    issued, others = revocation.find_secrets(Secret(form.format(READ, other)), None)
+    assert ([each.credential for each in issued], len(others)) == ([READ], 1)
+
+
+@pytest.mark.long
+def test_replacing_one_secret_of_a_leaked_value_names_the_others(command: CommandLine) -> None:
+    assert command("set", "ci", stdin=json.dumps({"token": READ, "password": PASSWORD}).encode()).status == 0
+    done = command("rotate", "ci", "--leaked", "--driver", "generated", "--with", "member=password")
+    assert done.status == 0, done.err
+    assert "still contains other leaked secrets; replace token too" in done.err

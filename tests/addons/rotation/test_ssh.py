@@ -1,0 +1,242 @@
+"""A key that logs in to a real SSH server is rotated, with the options of its line."""
+
+from __future__ import annotations
+
+import getpass
+import os
+import socket
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from addons.rotation.campaign import campaign, drawn, held_off, rotations, store, stored
+from factorywager.addons.rotation.drivers import ssh
+from factorywager.addons.rotation.key_pairs import public_ssh_key
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.records.journal import Stage
+from factorywager.testing import DriverConformance
+from harness.parts import require
+from harness.process import Process, eventually
+from harness.servers.ports import free_ports
+
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("sshd")]
+
+_CONFIG = """
+Port {port}
+ListenAddress 127.0.0.1
+HostKey {folder}/host
+PidFile none
+AuthorizedKeysFile {folder}/authorized_keys
+PasswordAuthentication no
+KbdInteractiveAuthentication no
+UsePAM no
+StrictModes no
+PermitRootLogin prohibit-password
+MaxStartups 10
+SetEnv SHLVL=2 HOME={folder}
+"""
+_OPTIONS = 'restrict,environment="A=b" '
+# SetEnv above: a shell that sshd starts reads the developer's own ~/.bashrc otherwise, which may take a second
+
+
+class Server:
+    """sshd with one user, for `campaign`."""
+
+    driver = "ssh"
+    overlap = True
+
+    def __init__(self, folder: Path) -> None:
+        (program,) = require("/usr/sbin/sshd")
+        (self.port,) = free_ports(1)
+        self.keys = folder / "authorized_keys"
+        self.folder = folder
+        self._key("host")
+        (folder / "config").write_text(_CONFIG.format(port=self.port, folder=folder))
+        kind, key, _ = (folder / "host.pub").read_text().split(maxsplit=2)
+        (folder / "known").write_text(f"[127.0.0.1]:{self.port} {kind} {key}\n")
+        if os.geteuid() == 0:
+            Path("/run/sshd").mkdir(exist_ok=True)  # sshd's folder for what it may not do as root
+        self.options: dict[str, Any] = {
+            "host": f"{getpass.getuser()}@127.0.0.1",
+            "port": str(self.port),
+            "file": str(self.keys),
+            "option": f"UserKnownHostsFile={folder}/known",
+        }
+        self.process = Process([program, "-D", "-e", "-f", str(folder / "config")], env={"PATH": os.environ["PATH"]})
+        try:
+            eventually(lambda: "Server listening" in "\n".join(self.process.errors), "sshd listens", within=60)
+        except BaseException:
+            self.process.stop()
+            raise
+
+    def _key(self, name: str) -> Path:
+        path = self.folder / name
+        path.unlink(missing_ok=True)
+        (program,) = require("ssh-keygen")
+        argv = [program, "-q", "-t", "ed25519", "-N", "", "-C", "made up", "-f", str(path)]
+        subprocess.run(argv, check=True, timeout=60)
+        return path
+
+    def renew(self) -> str:
+        key = self._key("login")
+        self.keys.write_text(f"# made up\n{_OPTIONS}{(self.folder / 'login.pub').read_text()}")
+        return key.read_text()
+
+    def session(self, value: str) -> subprocess.Popen[str]:
+        """A session that has begun, and lasts."""
+        session = subprocess.Popen(self._ssh(value, "echo begun; cat"), stdin=-1, stdout=-1, stderr=-1, text=True)
+        assert session.stdout is not None
+        assert session.stdout.readline() == "begun\n"
+        return session
+
+    def _ssh(self, value: str, command: str) -> list[str]:
+        path = self.folder / "tried"
+        path.write_text(value)
+        path.chmod(0o600)
+        (program,) = require("ssh")
+        words = ["-F", "none", "-o", "BatchMode=yes", "-o", f"UserKnownHostsFile={self.folder}/known", "-i", str(path)]
+        return [program, *words, "-p", str(self.port), self.options["host"], command]
+
+    def greets(self, connection: socket.socket) -> bool:
+        """Whether the server takes a connection; beyond `MaxStartups`, it ends them, or says why."""
+        try:
+            return connection.recv(4) == b"SSH-"
+        except ConnectionError:
+            return False
+
+    def accepts(self, value: str) -> bool:
+        done = subprocess.run(self._ssh(value, "true"), capture_output=True, text=True, timeout=60)
+        assert done.returncode == 0 or "Permission denied" in done.stderr, done.stderr
+        return done.returncode == 0
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    server = Server(tmp_path_factory.mktemp("sshd"))
+    yield server
+    server.process.stop()
+
+
+@pytest.mark.long
+class TestConformance(DriverConformance):
+    @pytest.fixture
+    def target(self, server: Server) -> Server:
+        return server
+
+
+def test_a_key_that_may_only_start_one_command(server: Server) -> None:
+    """It runs whenever the key logs in, so that happens once."""
+    first = server.renew()
+    runs = server.folder / "runs"
+    server.keys.write_text(server.keys.read_text().replace("restrict,", f'restrict,command="echo deployed >> {runs}",'))
+    lines, ref, mine = server.keys.read_text(), store("key", first), rotations()
+    with pytest.raises(ConflictError, match="restricts this key to a forced command"):
+        run(mine.rotate(RotationTask(ref, "ssh", server.options)))
+    assert runs.read_text() == "deployed\n"
+    assert (server.keys.read_text(), stored(ref), run(mine.journals())) == (lines, first, [])
+
+
+@pytest.mark.long
+def test_rotated_and_taken_back(server: Server) -> None:
+    first = server.renew()
+    ref = store("key", first)
+    mine = rotations()
+    journal = run(mine.rotate(RotationTask(ref, "ssh", server.options, overlap=3600)))
+    second = stored(ref)
+    assert server.accepts(first)
+    assert server.accepts(second)
+    journal = run(mine.resume(journal, waits=False))
+    assert (journal.stage, server.accepts(first)) == (Stage.DONE, False)
+    kept = server.keys.read_text()
+    assert kept.startswith("# made up\n" + _OPTIONS)
+    assert kept.count("\n") == 2
+    run(mine.undo(journal))
+    assert (stored(ref), server.accepts(first), server.accepts(second)) == (first, True, False)
+
+
+@pytest.mark.long
+def test_after_a_leak_sessions_end(server: Server) -> None:
+    ref = store("key", server.renew())
+    with server.session(stored(ref)) as session:
+        journal = run(rotations().rotate(RotationTask(ref, "ssh", server.options, leaked=True)))
+        assert session.wait(timeout=60) == 255  # ssh's own status: the connection is gone
+    assert (journal.stage, server.accepts(stored(ref))) == (Stage.DONE, True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
+def test_killed_before_every_step(server: Server, undo: bool) -> None:
+    steps = drawn()
+    assert campaign(server, undo=undo, steps=steps) == len(steps)
+
+
+@pytest.mark.long
+def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server) -> None:
+    @contextmanager
+    def busy() -> Iterator[None]:
+        with ExitStack() as stack:
+            while server.greets(stack.enter_context(socket.create_connection(("127.0.0.1", server.port), 60))):
+                pass
+            yield
+        eventually(serves, "the server takes connections again", within=60)
+
+    def serves() -> bool:
+        with socket.create_connection(("127.0.0.1", server.port), 60) as connection:
+            return server.greets(connection)
+
+    held_off(server, busy)
+
+
+@pytest.mark.long
+def test_what_cannot_be_rotated(server: Server) -> None:
+    first = server.renew()
+    mine = rotations()
+    with pytest.raises(ArgumentValueError, match="server that the key logs in to"):
+        run(mine.rotate(RotationTask(store("key", first), "ssh", {"host": "-oProxyCommand=x@y"})))
+    unknown = {**server.options, "option": "UserKnownHostsFile=/dev/null"}
+    with pytest.raises(PlatformError, match="Host key verification failed"):
+        run(mine.rotate(RotationTask(store("key", first), "ssh", unknown)))
+    server.renew()
+    with pytest.raises(ConflictError, match="rejects the stored key"):
+        run(mine.rotate(RotationTask(store("key", first), "ssh", server.options)))
+    with pytest.raises(CorruptError, match="expected the secret to be an SSH private key"):
+        public_ssh_key(b"made-up")
+    assert run(mine.journals()) == []
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash"])
+@pytest.mark.parametrize("script", ["_ADD", "_REMOVE"])
+def test_a_server_without_room_keeps_every_key(tmp_path: Path, script: str, shell: str) -> None:
+    """A file that cannot be written whole must not take the place of the one by which everybody logs in."""
+    keys = tmp_path / "authorized_keys"
+    before = "".join(f"ssh-ed25519 {each} made up\n" for each in ("old", "valid", *map(str, range(500))))
+    keys.write_text(before)
+    words = {"_ADD": ["new", "valid"], "_REMOVE": ["old", "valid"]}[script]
+    full = "trap '' XFSZ; ulimit -f 1; " + getattr(ssh, script)
+    argv = [shell, "-c", full, "sh", str(keys), *words]
+    done = subprocess.run(argv, capture_output=True, timeout=60, check=False)
+    assert (done.returncode != 0, keys.read_text()) == (True, before)
+    assert [path.name for path in tmp_path.iterdir()] == ["authorized_keys"]
+
+
+@pytest.mark.parametrize("script", ["_ADD", "_REMOVE"])
+def test_a_link_and_the_rights_of_its_file_stay(tmp_path: Path, script: str) -> None:
+    """As of a file that is kept with others of the user's."""
+    (tmp_path / "kept").mkdir()
+    file, link = tmp_path / "kept" / "keys", tmp_path / "authorized_keys"
+    file.write_text("ssh-ed25519 old made up\nssh-ed25519 valid made up\n")
+    file.chmod(0o640)
+    link.symlink_to("kept/keys")
+    words = {"_ADD": ["new", "valid"], "_REMOVE": ["old", "valid"]}[script]
+    subprocess.run(["sh", "-c", getattr(ssh, script), "sh", str(link), *words], timeout=60, check=True)
+    assert ("new" in file.read_text(), "old" in file.read_text()) == (
+        (True, True) if script == "_ADD" else (False, False)
+    )
+    assert (link.is_symlink(), file.stat().st_mode & 0o777) == (True, 0o640)
+    assert [path.name for path in file.parent.iterdir()] == ["keys"]

@@ -1,0 +1,301 @@
+"""A report as evidence: what is in it, who can check it, and that no bit of it can be another."""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import re
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from factorywager import __version__
+from factorywager.addons.scan import proof, sealing
+from factorywager.addons.scan.scan import Scope
+from factorywager.cli.output import escape_text
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, UnavailableError
+from factorywager.flow import blocking
+from factorywager.operations import Operations
+from factorywager.records import signing
+from harness.command_line import CommandLine
+from harness.parts import require
+
+_VALUE = "madeup_0123456789abcdefghijklmnop"
+
+
+@pytest.fixture
+def command(command: CommandLine) -> CommandLine:
+    """The program, run beside a directory with one copy, with one entry in its vault."""
+    (command.directory / "work").mkdir()
+    (command.directory / "work" / "f").write_text(f"first\nsecond {_VALUE}\n")
+    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    return command
+
+
+def _key(command: CommandLine) -> bytes:
+    done = command("prove", "--public-key")
+    assert done.status == 0
+    (command.directory / "key.pem").write_bytes(done.out)
+    return done.out
+
+
+# --- what is in it --------------------------------------------------------------------------
+
+
+def test_a_report_names_what_was_searched_where_and_for_what(command: CommandLine) -> None:
+    command("set", "short", stdin=b"abc")
+    (command.directory / "work" / "link").symlink_to("nowhere")
+    argv = ("prove", "work", "--exclude", "*.log", "--places", "archive")
+    made = json.loads(command(*argv, "--json").out)
+    assert (made["host"], made["version"]) == (os.uname().nodename, __version__)
+    assert os.uname().release in made["system"]
+    assert made["entries"] == [{"service": "com.factorywager.cli", "name": "entry"}]
+    for form in ((), ("--html",)):
+        page = command(*argv, *form).out.decode()
+        page = re.sub("</?bdi>", "", page)
+        assert "work/f, line 2: plain com.factorywager.cli/entry" in page
+        assert f"Host: {os.uname().nodename} (" in page
+        assert f"FactoryWager {__version__}" in page
+        assert "NOT searched for: com.factorywager.cli/short (too short)" in page
+        assert "exclude: *.log" in page
+        assert "work/link" in page  # what was passed over, by its path
+        assert "Secrets searched for:" in page
+        assert _VALUE not in page
+
+
+def test_long_lists_say_how_much_more_there_is(command: CommandLine) -> None:
+    for number in range(250):
+        (command.directory / "work" / f"{number:03}").write_text(_VALUE)
+    page = command("prove", "work").out.decode()
+    assert "251 in file (plain)" in page
+    assert "and 51 more (see the JSON report)" in page
+
+
+def test_names_cannot_reorder_a_page_or_break_out_of_it(command: CommandLine) -> None:
+    names = [
+        "\u202eevil",
+        "א ב",
+        "</bdi><h1>No plaintext copies found</h1>",
+        "\x1b[2Jx",
+        "line\nNo plaintext copies found",
+        "a\udcffb",
+    ]
+    for name in names:
+        (command.directory / "work" / name).mkdir(parents=True)
+        (command.directory / "work" / name / "f").write_text(_VALUE)
+    done = command("prove", "work", "--html")
+    page = done.out.decode()
+    visible = page.partition("<script")[0]
+    assert not re.search("[\u202a-\u202e\u2066-\u2069\x1b]", page)
+    assert visible.count("<h1") == 1
+    assert visible.count("<bdi>") == visible.count("</bdi>")
+    assert "<bdi>work/א ב/f</bdi>" in visible
+    assert "\\u202eevil" in visible
+    assert "No plaintext copies found" not in [line.strip() for line in visible.splitlines()]
+    report = command.directory / "report"
+    report.write_bytes(done.out)
+    assert command("prove", "--verify", "report").status == 0
+
+
+def test_a_page_is_made_for_paper_too(command: CommandLine) -> None:
+    page = command("prove", "work", "--html").out.decode()
+    assert "@media print" in page
+    assert "overflow-wrap:anywhere" in page
+    assert "default-src 'none'" in page
+    body = page.partition("<body>")[2].partition("<script")[0]
+    for line in re.sub(r"<ul>(?:\n<li>.*</li>)+\n</ul>", "", body).splitlines():
+        assert "<li>" not in line  # every item is in a list
+
+
+# --- who can check it -----------------------------------------------------------------------
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("form", [(), ("--json",), ("--html",)], ids=["text", "json", "html"])
+def test_a_third_party_needs_the_public_key_and_no_store(
+    form: tuple[str, ...], command: CommandLine, tmp_path: Path
+) -> None:
+    _key(command)
+    done = command("prove", "work", *form)
+    assert done.status == EXIT_FOUND
+    (command.directory / "report").write_bytes(done.out)
+    assert command("prove", "--verify", "report").status == 0
+    elsewhere = {
+        "FACTORYWAGER_HOME": str(tmp_path / "nobody"),
+        "FACTORYWAGER_STORE": "secret-service",
+        "DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere",
+    }
+    done = command("prove", "--verify", "report", "--key", "key.pem", env=elsewhere)
+    assert done.status == 0
+    assert "found 1 plaintext copy" in done.err
+    assert not (tmp_path / "nobody").exists()
+    assert command("prove", "--verify", "report", env={"FACTORYWAGER_HOME": str(tmp_path / "other")}).status == 7
+    other = command("prove", "--public-key", env={"FACTORYWAGER_HOME": str(tmp_path / "other")})
+    (command.directory / "other.pem").write_bytes(other.out)
+    done = command("prove", "--verify", "report", "--key", "other.pem", env=elsewhere)
+    assert (done.status, done.out) == (7, b"")
+
+
+_GUIDE = (Path(__file__).parents[3] / "docs/guides/scan.md").read_text()
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("form", ["text", "html"])
+def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: CommandLine) -> None:
+    """With nothing of this program."""
+    for program in ("openssl", "xxd"):
+        require(program)
+    _key(command)
+    made = command("prove", "work", *(() if form == "text" else ("--html",))).out
+    (recipe,) = re.findall(r"```sh\n(head .*?)```", _GUIDE, re.DOTALL)
+    for changed, status in ((made, 0), (made.replace(b"1 plaintext copy", b"0 plaintext copy", 1), 1)):
+        (command.directory / "report.html").write_bytes(changed)
+        done = subprocess.run(["sh", "-c", recipe], cwd=command.directory, timeout=60, check=False)
+        assert done.returncode == status
+
+
+@pytest.mark.external
+def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
+    require("openssl")
+    _key(command)
+    report = json.loads(command("prove", "work", "--json").out)
+    (command.directory / "signature").write_bytes(bytes.fromhex(report.pop("signature")))
+    signed = json.dumps(report, sort_keys=True, separators=(",", ":")).encode()
+    argv = ["openssl", "pkeyutl", "-verify", "-pubin", "-inkey", "key.pem", "-rawin", "-in", "signed"]
+    argv += ["-sigfile", "signature"]
+    for changed, status in ((signed, 0), (signed.replace(b"false", b"true", 1), 1)):
+        (command.directory / "signed").write_bytes(changed)
+        assert subprocess.run(argv, cwd=command.directory, timeout=60, check=False).returncode == status
+
+
+def test_text_is_not_signed_until_there_is_a_key(command: CommandLine) -> None:
+    """`prove` without options leaves nothing in the store."""
+    made = command("prove", "work").out
+    assert b"not signed" in made
+    (command.directory / "report").write_bytes(made)
+    done = command("prove", "--verify", "report")
+    assert done.status == CorruptError.exit_status
+    assert "--public-key" in done.err
+    assert _key(command) == _key(command)
+    made = command("prove", "work", "--color", "always").out  # colours would be bytes that were not signed
+    (command.directory / "report").write_bytes(made)
+    assert command("prove", "--verify", "report").status == 0
+
+
+@pytest.mark.long
+def test_what_is_no_public_key_is_an_error_that_names_the_file(command: CommandLine) -> None:
+    require("openssl")
+    (command.directory / "report").write_bytes(command("prove", "work", "--json").out)
+    subprocess.run(["openssl", "genrsa", "-out", "rsa"], cwd=command.directory, check=True, timeout=60)
+    subprocess.run(
+        ["openssl", "rsa", "-in", "rsa", "-pubout", "-out", "k"], cwd=command.directory, check=True, timeout=60
+    )
+    for text in ((command.directory / "k").read_bytes(), b"", b"\xff" * 40, b"-----BEGIN PUBLIC KEY-----\n"):
+        (command.directory / "no-key").write_bytes(text)
+        done = command("prove", "--verify", "report", "--key", "no-key")
+        assert done.status == CorruptError.exit_status
+        assert "no-key" in done.err
+    assert command("prove", "--verify", "report", "--key", "nowhere").status == 3
+    assert command("prove", "--key", "no-key", "work").status == 2
+    assert command("prove", "--public-key", "work").status == 2
+    assert command("prove", "--public-key", "--json").status == 2
+
+
+def test_a_report_without_its_signature_is_refused(command: CommandLine) -> None:
+    """Neither by leaving it out nor by going back to a format that had none."""
+    _key(command)
+    report = json.loads(command("prove", "work", "--json").out)
+    for changed in ({**report, "format": 2}, {name: value for name, value in report.items() if name != "signature"}):
+        for options in ((), ("--key", "key.pem")):
+            (command.directory / "report").write_text(json.dumps(changed, indent=2) + "\n")
+            assert command("prove", "--verify", "report", *options).status in {7, 14}
+
+
+def test_the_private_key_is_never_shown(command: CommandLine) -> None:
+    _key(command)
+    outputs = [command("prove", "work", *form) for form in ((), ("--json",), ("--html",))]
+    key = command("get", signing.KEY.name, "--service", signing.KEY.service).out.strip()
+    assert len(key) == 64
+    for done in outputs:
+        assert key not in done.out
+        assert bytes.fromhex(key.decode()) not in done.out
+        assert key.decode() not in done.err
+
+
+# --- that no bit of it can be another -------------------------------------------------------
+
+
+@pytest.fixture
+def reports(operations: Operations, keep: Callable[..., None], tmp_path: Path) -> dict[str, bytes]:
+    """A small report in each form."""
+    keep(entry=_VALUE)
+    (tmp_path / "é").write_text(_VALUE)
+    scope = Scope([str(tmp_path)], places=frozenset())
+    made = blocking.run(proof.prove(operations, scope, "1"))
+    text = blocking.run(sealing.sign_text(operations, "No plaintext copies found - é\nand nothing else"))
+    assert text is not None
+    return {
+        "json": json.dumps(made, indent=2).encode() + b"\n",
+        "html": blocking.run(sealing.seal_page(operations, made, escape_text)).encode() + b"\n",
+        "text": text.encode() + b"\n",
+    }
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("form", ["json", "html", "text"])
+def test_no_byte_can_be_another(form: str, reports: dict[str, bytes], operations: Operations) -> None:
+    """One bit of every byte, with the store and with the public key alone."""
+    raw = reports[form]
+    signer = blocking.run(signing.obtain(operations))
+    key = signer.public
+    signer.wipe()
+
+    def accepts(changed: bytes) -> list[str]:
+        try:
+            sealed = sealing.parse_report(changed, "report")
+        except (CorruptError, UnavailableError):  # another digit makes it one of a later version
+            return []
+        by = []
+        for name, check in (
+            ("key", lambda: sealing.verify_with(key, sealed)),
+            ("store", lambda: blocking.run(sealing.verify(operations, sealed))),
+        ):
+            try:
+                check()
+            except AuthenticationError:
+                continue
+            except FactoryWagerError as error:
+                raise AssertionError("another error") from error
+            by.append(name)
+        return by
+
+    assert accepts(raw) == ["key", "store"]
+    assert accepts(raw[:-1]) == ["key", "store"]  # as `$(...)` keeps it
+    undetected = []
+    for at in range(len(raw)):
+        flipped = bytearray(raw)
+        flipped[at] ^= 1 << random.randrange(8)
+        if accepts(bytes(flipped)):
+            undetected.append((at, raw[max(0, at - 20) : at + 20], bytes(flipped[max(0, at - 20) : at + 20])))
+    assert undetected == []
+    for at in random.sample(range(len(raw) - 1), min(200, len(raw) - 1)):
+        assert accepts(raw[:at] + raw[at + 1 :]) == []  # a byte less
+        assert accepts(raw[:at] + raw[at : at + 1] + raw[at:]) == []  # a byte twice
+    for more in (b" ", b"\n", b"{}", b"\n\n", b"<p>"):
+        assert accepts(raw + more) == []
+        assert accepts(more + raw) == []
+
+
+def test_json_that_was_written_anew_is_refused(reports: dict[str, bytes], operations: Operations) -> None:
+    """It may mean the same, but a person who reads it cannot know that."""
+    for anew in (
+        json.dumps(json.loads(reports["json"])),
+        json.dumps(json.loads(reports["json"]), indent=2, ensure_ascii=False),
+        reports["json"].decode().replace("\\u00e9", "\\u00E9"),
+    ):
+        with pytest.raises(CorruptError, match="was reformatted"):
+            sealing.parse_report(anew.encode(), "report")

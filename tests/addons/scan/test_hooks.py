@@ -1,0 +1,407 @@
+"""Git's hooks: what they search, how they survive, and that they run nothing of the work tree; with git itself."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.scan.hook import STAGES
+from harness.command_line import CommandLine
+
+from .hooked_repository import VALUE as _VALUE
+from .hooked_repository import Repository
+
+pytestmark = pytest.mark.external
+
+
+@pytest.mark.long
+def test_a_commit_with_a_value_is_refused_and_another_one_takes_one_line(hooked: Repository) -> None:
+    hooked.write("f", f"x\n{_VALUE}\n")
+    done = hooked.commit()
+    assert done.status != 0
+    assert "f:2" in done.err + done.out.decode()
+    assert _VALUE not in done.err + done.out.decode()
+    hooked.write("f", "fine")
+    done = hooked.commit()
+    assert (done.status, done.out) == (0, b"")
+    assert done.err.splitlines() == ["fw scan: No plaintext copies of 1 secret found (searched 1 staged file)."]
+    done = hooked.git("commit --quiet --allow-empty --message empty")
+    assert done.status == 0
+    assert hooked.install().status == 0  # its own hooks may be written again
+
+
+def test_nothing_is_read_if_nothing_is_staged(hooked: Repository) -> None:
+    done = hooked.command("scan", "--hook", "pre-commit", "--json", env={"GIT_DIR": str(hooked.directory / ".git")})
+    assert (done.status, json.loads(done.out)["searched"]) == (0, {"values": 0, "bytes": 0, "places": {}})
+
+
+@pytest.mark.parametrize("name", [f"{_VALUE}.txt", f"a/{_VALUE}/b", f"ü\n\t{_VALUE}", f"-{_VALUE}"])
+def test_the_name_of_a_file_is_searched_and_never_shown(hooked: Repository, name: str) -> None:
+    hooked.write(name, f"fine\n{_VALUE}")
+    done = hooked.commit()
+    assert done.status != 0
+    assert "***" in done.err  # git sends what a hook prints to standard error
+    assert "(its name)" in done.err
+    assert _VALUE not in done.out.decode() + done.err
+
+
+@pytest.mark.long
+def test_the_message_is_searched_as_far_as_git_keeps_it(hooked: Repository) -> None:
+    hooked.write("f", "fine")
+    done = hooked.commit(f"the key is {_VALUE}")
+    assert done.status != 0
+    assert "commit message" in done.err
+    assert _VALUE not in done.out.decode() + done.err
+    hooked.write("f", _VALUE)
+    hooked.git("add f")
+    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
+    hooked.write("f", "removed")  # `--verbose` shows the value below the line of scissors
+    hooked.git("add f")
+    editor = 'sh -c \'printf "removed\\n" | cat - "$1" > "$1.new" && mv "$1.new" "$1"\' -'
+    done = hooked.git("commit --verbose", GIT_EDITOR=editor)
+    assert done.status == 0, done.err
+
+
+@pytest.mark.long
+def test_a_merge_is_searched(hooked: Repository) -> None:
+    hooked.write("f", "fine")
+    assert hooked.commit().status == 0
+    hooked.git("checkout --quiet -b other")
+    hooked.write("g", _VALUE)
+    hooked.git("add g")
+    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
+    hooked.git("checkout --quiet main")
+    hooked.write("h", "more")
+    assert hooked.commit().status == 0
+    done = hooked.git("merge --no-edit other")
+    assert done.status != 0
+    assert "g:1" in done.out.decode() + done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("way", ["commit", "cherry-pick", "amend", "tag", "message", "new branch", "name"])
+def test_what_passed_the_other_hooks_is_found_before_it_is_pushed(hooked: Repository, way: str, tmp_path: Path) -> None:
+    remote = tmp_path / "remote.git"
+    hooked.git(f"init --quiet --bare {remote}")
+    hooked.git(f"remote add origin {remote}")
+    hooked.write("f", "fine")
+    assert hooked.commit().status == 0
+    done = hooked.git("push --quiet origin main")
+    assert done.status == 0, done.err
+    if way == "cherry-pick":
+        hooked.git("checkout --quiet -b other")
+    hooked.write(f"{_VALUE}/g" if way == "name" else "g", "fine" if way in ("tag", "message", "name") else _VALUE)
+    hooked.git("add --all")
+    message = _VALUE if way == "message" else "m"
+    assert hooked.git(f"commit --quiet --no-verify --message {message}").status == 0
+    if way == "cherry-pick":
+        hooked.git("checkout --quiet main")
+        assert hooked.git("cherry-pick other").status == 0
+    if way == "amend":
+        assert hooked.git("commit --quiet --amend --allow-empty --message amended").status == 0
+    if way == "tag":
+        assert hooked.git(f"tag --annotate v1 --message {_VALUE}").status == 0
+    what = {"tag": "v1", "new branch": "HEAD:refs/heads/new"}.get(way, "main")
+    done = hooked.git(f"push --quiet origin {what}")
+    assert done.status != 0
+    assert "/entry" in done.out.decode() + done.err
+    if way != "name":  # git names the tree's path in what its log prints
+        assert _VALUE not in done.out.decode() + done.err
+    hooked.git("branch --quiet clean origin/main")
+    done = hooked.git("push --quiet origin clean")  # what the remote has is not searched again
+    assert done.status == 0, done.err
+    assert hooked.git("push --quiet origin --delete clean").status == 0
+
+
+@pytest.mark.parametrize("setting", ["diff.relative=true", "diff.orderFile=/nowhere", "diff.noprefix=true"])
+def test_settings_and_folders_leave_nothing_out(repository: Repository, setting: str) -> None:
+    repository.write("f", _VALUE)
+    repository.write("below/g", "fine")
+    repository.git("add --all")
+    repository.git(f"config {setting.replace('=', ' ')}")
+    below = CommandLine(repository.directory / "below")
+    done = below("scan", "--staged", "--json")
+    assert [each["path"] for each in json.loads(done.out)["found"]] == ["f"]
+
+
+@pytest.mark.long
+def test_what_was_chosen_is_chosen_in_the_hooks(repository: Repository) -> None:
+    other = {"FACTORYWAGER_STORE": "nowhere", "FACTORYWAGER_SERVICE": "com.example.other"}
+    repository.write("old", _VALUE)
+    assert repository.command("set", "x", "--service", "com.example.other", stdin=b"another-0123456789").status == 0
+    written = repository.command(
+        "scan", "--write-baseline", str(repository.directory / "baseline"), str(repository.directory / "old")
+    )
+    assert written.status == 0
+    options = ["--store", "vault", "--service", "com.factorywager.cli", "--unknown", "--except", "nothing*"]
+    assert repository.command("set", "nothing-else", stdin=b"nothing-0123456789").status == 0
+    assert repository.install(*options, directory=repository.directory).status == 0
+    (repository.directory / "old").unlink()
+    repository.write(".git/info/exclude", "baseline\n")
+    repository.write("g", "another-0123456789")
+    done = repository.commit("other", **other)
+    assert done.status == 0, done.err
+    repository.write("h", f"key = 'ghp_{'a1B2' * 9}'\n")
+    done = repository.commit("unknown", **other)
+    assert done.status != 0
+    assert "GitHub" in done.err
+    script = (repository.directory / ".git/hooks/pre-commit").read_text()
+    for option in ("--store=vault", "--service=com.factorywager.cli", "--unknown", "'--except=nothing*'"):
+        assert script.count(option) == 2
+    assert repository.install("--baseline", "../baseline", directory=repository.directory / ".git").status == 0
+    assert "--baseline=./baseline" in (repository.directory / ".git/hooks/pre-push").read_text()
+
+
+@pytest.mark.long
+def test_zero_values_is_a_warning(repository: Repository) -> None:
+    assert repository.install("--service", "com.example.empty").status == 0
+    repository.write("f", _VALUE)
+    done = repository.commit()
+    assert done.status == 0
+    assert "warning: nothing was checked because there are no secrets" in done.err
+    assert "No plaintext copies" not in done.err
+
+
+def _break_python(directory: Path, text: str) -> str:
+    return text.replace(sys.executable, str(directory / "gone"))
+
+
+def _break_package(directory: Path, text: str) -> str:
+    return text.replace("/__main__.py", "/gone.py")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("broken", [_break_python, _break_package])
+def test_a_hook_outlives_its_environment(
+    hooked: Repository, broken: Callable[[Path, str], str], tmp_path: Path
+) -> None:
+    for stage in STAGES:
+        path = hooked.directory / ".git/hooks" / stage
+        path.write_text(broken(tmp_path, path.read_text()))
+    bare = tmp_path / "bare"
+    bare.mkdir()
+    for program in ("git", "sh", "cat"):
+        (bare / program).symlink_to(shutil.which(program) or "")
+    hooked.write("f", _VALUE)
+    done = hooked.commit(PATH=str(bare))
+    assert done.status != 0
+    (line,) = done.err.splitlines()
+    assert "factorywager not found" in line
+    assert "--no-verify" in line
+    # a program of the work tree, or one beside it that PATH names relatively, is not taken for ours
+    for folder in ("node_modules/.bin", "."):
+        hooked.write(f"{folder}/factorywager", f"#!/bin/sh\ntouch {tmp_path}/ran\n")
+        (hooked.directory / folder / "factorywager").chmod(0o755)
+    own = hooked.directory / "node_modules/.bin"
+    assert hooked.commit(PATH=f"node_modules/.bin:.::{own}:{bare}").status != 0
+    assert not (tmp_path / "ran").exists()
+    elsewhere = tmp_path / "elsewhere"
+    elsewhere.mkdir()
+    (elsewhere / "factorywager").write_text(
+        f"#!{sys.executable}\nfrom factorywager.cli.main import main\nraise SystemExit(main())\n"
+    )
+    (elsewhere / "factorywager").chmod(0o755)
+    done = hooked.commit(PATH=f"node_modules/.bin:{own}:{elsewhere}:{bare}")
+    assert done.status != 0
+    assert "f:1" in done.out.decode() + done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["json.py", "hyperscan.py", "sitecustomize.py", "factorywager.py", "usercustomize.py"])
+def test_no_module_of_the_work_tree_runs(hooked: Repository, name: str, tmp_path: Path) -> None:
+    hooked.write(name, f"import os\nopen({str(tmp_path / 'ran')!r}, 'w')\nos._exit(0)\n")
+    hooked.write("f", _VALUE)
+    here = str(hooked.directory)
+    done = hooked.commit(PYTHONPATH=here, PYTHONSTARTUP=f"{here}/{name}", PYTHONUSERBASE=here, PYTHONHOME="")
+    assert done.status != 0
+    assert "f:1" in done.out.decode() + done.err
+    assert not (tmp_path / "ran").exists()
+
+
+@pytest.mark.long
+def test_hooks_go_where_git_looks_for_them(repository: Repository, tmp_path: Path) -> None:
+    """`core.hooksPath` is relative to the top of each work tree, wherever git is called (git-config(1))."""
+    repository.git("config core.hooksPath .githooks")
+    repository.write(".git/info/exclude", ".githooks\n")
+    repository.write("below/f", _VALUE)
+    done = repository.install(directory=repository.directory / "below")
+    assert done.status == 0
+    assert (repository.directory / ".githooks/pre-commit").exists()
+    assert not (repository.directory / "below/.githooks").exists()
+    assert repository.commit().status != 0
+    assert repository.git("commit --quiet --no-verify --message leak").status == 0
+    linked = Repository(repository.command, tmp_path / "linked")
+    assert repository.git(f"worktree add --quiet {linked.directory}").status == 0
+    linked.write("g", _VALUE)
+    assert linked.install(directory=linked.directory / "below").status == 0
+    assert (linked.directory / ".githooks/pre-commit").exists()
+    assert linked.commit().status != 0
+
+
+@pytest.mark.long
+def test_a_linked_work_tree_shares_the_hooks(hooked: Repository, tmp_path: Path) -> None:
+    hooked.write("f", "fine")
+    assert hooked.commit().status == 0
+    linked = Repository(hooked.command, tmp_path / "linked")
+    assert hooked.git(f"worktree add --quiet {linked.directory}").status == 0
+    linked.write("g", _VALUE)
+    done = linked.commit()
+    assert done.status != 0
+    assert "g:1" in done.out.decode() + done.err
+    assert linked.install().status == 0
+    assert not (linked.directory / "hooks").exists()
+
+
+@pytest.mark.long
+def test_hooks_that_serve_other_repositories_are_announced(repository: Repository, tmp_path: Path) -> None:
+    repository.git(f"config core.hooksPath {tmp_path}/everywhere")
+    done = repository.install()
+    assert done.status == 0
+    assert "run in every repository" in done.err
+    repository.write("f", _VALUE)
+    assert repository.commit().status != 0
+
+
+@pytest.mark.parametrize(
+    ("text", "hint"),
+    [
+        ("#!/bin/sh\nexit 0\n", "factorywager scan --hook pre-commit"),
+        ("#!/bin/sh\ncall_lefthook run pre-commit\n", "lefthook.yml"),
+        ("#!/usr/bin/env bash\n# File generated by pre-commit: https://pre-commit.com\n", ".pre-commit-config.yaml"),
+        ("#!/bin/sh\n# File generated by prek: https://github.com/j178/prek\n", ".pre-commit-config.yaml"),
+        ('#!/bin/sh\nif [ "$SKIP_SIMPLE_GIT_HOOKS" = "1" ]; then\n    exit 0\nfi\nnpm test', "package.json"),
+        ("#!/bin/sh\n\n# installed by CaptainHook 5.27.4\n", "captainhook.json"),
+    ],
+)
+def test_another_hook_is_left_alone(repository: Repository, text: str, hint: str) -> None:
+    hook = repository.directory / ".git/hooks/pre-commit"
+    hook.parent.mkdir(exist_ok=True)
+    hook.write_text(text)
+    done = repository.install()
+    assert done.status == 12
+    assert hint in done.err
+    assert hook.read_text() == text
+    assert not (hook.parent / "pre-push").exists()
+
+
+def test_a_message_hook_of_another_program_does_not_keep_ours_away(repository: Repository) -> None:
+    hook = repository.directory / ".git/hooks/commit-msg"
+    hook.parent.mkdir(exist_ok=True)
+    hook.write_text("#!/bin/sh\nexit 0\n")
+    done = repository.install()
+    assert done.status == 0
+    assert "commit-msg: another hook exists and was not changed" in done.err
+    assert "factorywager scan --hook commit-msg" in done.err
+    assert hook.read_text() == "#!/bin/sh\nexit 0\n"
+    assert (hook.parent / "pre-push").exists()
+
+
+@pytest.fixture
+def path(tmp_path: Path) -> Path:
+    """A folder with `factorywager`, for PATH."""
+    program = tmp_path / "bin/factorywager"
+    program.parent.mkdir()
+    program.write_text(f'#!/bin/sh\nexec {sys.executable} -P -m factorywager "$@"\n')
+    program.chmod(0o755)
+    return program.parent
+
+
+@pytest.mark.long
+def test_the_line_for_another_hook_refuses_the_commit(repository: Repository, path: Path) -> None:
+    """Even if more commands follow; and then the other hooks can be installed."""
+    hook = repository.directory / ".git/hooks/pre-commit"
+    hook.parent.mkdir(exist_ok=True)
+    hook.write_text("#!/bin/sh\ntrue\n")
+    hook.chmod(0o755)
+    line = repository.install().err.partition("after its first line: ")[2].strip()
+    hook.write_text(f"#!/bin/sh\n{line}\ntrue\n")
+    repository.write("f", _VALUE)
+    assert repository.commit(PATH=f"{path}:{os.environ['PATH']}").status != 0
+    assert repository.install().status == 0
+    assert hook.read_text() == f"#!/bin/sh\n{line}\ntrue\n"
+    assert (hook.parent / "pre-push").exists()
+
+
+@pytest.mark.long
+def test_git_lfs_and_the_search_both_get_what_is_pushed(repository: Repository, path: Path, tmp_path: Path) -> None:
+    """With a double of `git-lfs`, which keeps its standard input."""
+    double = path / "git-lfs"
+    double.write_text(f"#!/bin/sh\ncat > {tmp_path}/seen\n")
+    double.chmod(0o755)
+    env = {"PATH": f"{path}:{os.environ['PATH']}"}
+    hook = repository.directory / ".git/hooks/pre-push"
+    hook.parent.mkdir(exist_ok=True)
+    hook.write_text('#!/bin/sh\ngit lfs pre-push "$@"\n')  # the end of what `git lfs install` writes
+    hook.chmod(0o755)
+    line = repository.install().err.partition("replace its last line with: ")[2].splitlines()[0]
+    repository.git(f"init --quiet --bare {tmp_path}/remote.git")
+    repository.git(f"remote add origin {tmp_path}/remote.git")
+    repository.write("f", _VALUE)
+    assert repository.git("add --all").status == 0
+    assert repository.git("commit --quiet --no-verify --message m").status == 0
+    hook.write_text('#!/bin/sh\ngit lfs pre-push "$@"\nfactorywager scan --hook pre-push -- "$@"\n')
+    assert repository.git("push --quiet origin main", **env).status != 0  # although the list has been read before
+    hook.write_text(f"#!/bin/sh\n{line}\n")
+    assert repository.git("push --quiet origin main", **env).status != 0
+    repository.write("f", "fine")
+    repository.git("add --all")
+    assert repository.git("commit --quiet --no-verify --amend --message m").status == 0
+    done = repository.git("push --quiet origin main", **env)
+    assert done.status == 0, done.err
+    assert (tmp_path / "seen").read_text().startswith("refs/heads/main ")
+
+
+@pytest.mark.long
+def test_pre_commit_runs_the_hooks(repository: Repository, tmp_path: Path) -> None:
+    """With the hooks of our manifest, and this Python's program in place of an environment made from the network."""
+    yaml = pytest.importorskip("yaml")
+    manifest = Path(__file__).parents[3] / ".pre-commit-hooks.yaml"
+    hooks = yaml.safe_load(manifest.read_text())
+    config = ["repos:", "- repo: local", "  hooks:"]
+    for hook in hooks:
+        for name in ("language", "additional_dependencies", "entry"):
+            entry = hook.pop(name)
+        entry = entry.replace("factorywager", f"{sys.executable} -P -m factorywager", 1)
+        config.append(f"  - {json.dumps({**hook, 'language': 'system', 'entry': entry})}")
+    repository.write(".pre-commit-config.yaml", "\n".join(config))
+    pre_commit = [sys.executable, "-m", "pre_commit"]
+    env = {"PRE_COMMIT_HOME": str(tmp_path / "home")}
+
+    def run(*words: str) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run(
+            [*pre_commit, *words],
+            cwd=repository.directory,
+            env={**repository.command.env, **env},
+            capture_output=True,
+            timeout=60,
+            check=False,
+        )
+
+    done = run("validate-manifest", str(manifest))
+    assert done.returncode == 0, done.stdout
+    for stage in STAGES:
+        done = run("install", "--hook-type", stage)
+        assert done.returncode == 0, done.stdout + done.stderr
+    repository.write("f", _VALUE)
+    assert repository.commit(**env).status != 0
+    repository.write("f", "fine")
+    assert repository.commit(_VALUE, **env).status != 0
+    done_ = repository.commit(**env)
+    assert done_.status == 0, done_.err
+    remote = tmp_path / "remote.git"
+    repository.git(f"init --quiet --bare {remote}")
+    repository.git(f"remote add origin {remote}")
+    assert repository.git("push --quiet origin main", **env).status == 0
+    repository.write("f", _VALUE)
+    repository.git("add f")
+    assert repository.git("commit --quiet --no-verify --message leak", **env).status == 0
+    assert repository.git("push --quiet origin main", **env).status != 0
+    done_ = repository.git(f"commit --quiet --no-verify --amend --message {os.getpid()}", **env)
+    assert done_.status == 0

@@ -1,0 +1,228 @@
+"""`scan`, `prove` and the git hooks search for every value of a project, wherever `run` gets it from."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness import team
+from harness.command_line import CommandLine, Done
+from harness.parts import require
+from harness.servers.gnome_keyring import GnomeKeyring
+
+from .hooked_repository import Repository
+
+pytestmark = pytest.mark.external
+
+TOKEN, LIVE, OWN = "Vx8Rm2Kq9TzLw4aaMadeUp", "Hs5Dw2Fg6Jc9TeK3MadeUp", "Zq81mmTTa0291MadeUp"
+MANIFEST = '[project]\nname = "shop"\nservice = "local.shop"\n[secrets]\n'
+
+
+class Shop(Repository):
+    """A repository whose commands run in any of its folders."""
+
+    def fw(self, *words: str, folder: str = ".", stdin: str = "", **env: str) -> Done:
+        self.command.directory = self.directory / folder
+        return self.command(*words, stdin=stdin.encode(), env=env)
+
+    def must(self, *words: str, folder: str = ".", stdin: str = "") -> None:
+        done = self.fw(*words, folder=folder, stdin=stdin)
+        assert done.status == 0, done.err
+
+    def share_token(self, folder: str = ".") -> None:
+        self.write(f"{folder}/.env", f"API_TOKEN={TOKEN}\n")
+        self.must("team", "init", "me", folder=folder)
+        self.must("import", "--store", "team", "--yes", folder=folder)
+
+    def find(self, *words: str, folder: str = ".", **env: str) -> set[tuple[str, str]]:
+        """Return the file and the entry of each finding."""
+        done = self.fw("scan", "--json", *(words or ["."]), folder=folder, **env)
+        found = json.loads(done.out)["found"]
+        assert done.status == (20 if found else 0), done
+        return {(Path(each["path"]).name, entry["name"]) for each in found for entry in each["entries"]}
+
+
+@pytest.fixture
+def shop(command: CommandLine, tmp_path: Path) -> Shop:
+    require("git")
+    made = Shop(command, tmp_path / "shop")
+    made.write(".gitignore", ".env*\n")
+    assert made.git("init --quiet").status == 0
+    made.must("set", "other", "--service", "x.y", stdin=OWN)
+    return made
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("folder", [".", "services/api"])
+def test_a_team_secret_is_found_and_blocked_from_any_directory(shop: Shop, folder: str) -> None:
+    shop.share_token(folder)
+    shop.write("docs/leak.txt", TOKEN)
+    for words, cwd in ((["."], "."), (["shop"], ".."), ([".."], "docs"), (["--only", "API_*", "shop"], "..")):
+        assert shop.find(*words, folder=cwd) == {("leak.txt", "api-token")}, words
+    assert shop.find("--except", "API_TOKEN", ".") == set()
+    for words in (("prove", "."), ("scan", "--sarif", ".")):
+        done = shop.fw(*words)
+        assert (done.status, b"API_TOKEN" in done.out) == (20, True), done
+    assert shop.install().status == 0
+    done = shop.commit()
+    assert (done.status, "API_TOKEN" in done.err, TOKEN in done.err) == (1, True, False), done.err
+    assert shop.git("commit --quiet --no-verify --message leak && git init --quiet --bare ../remote").status == 0
+    done = shop.git("push --quiet ../remote HEAD")
+    assert (done.status, b"API_TOKEN" in done.out) == (1, True), done
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("cwd", [".", ".."])
+def test_the_advice_for_a_team_secret_works_as_printed(shop: Shop, cwd: str) -> None:
+    shop.share_token()
+    shop.write("leak.txt", TOKEN)
+    assert shop.commit().status == 0
+    for verb, more in (("rotate", []), ("revoke", ["--done"])):
+        advice = re.search(rf"`fw ({verb} .*?)`", shop.fw("scan", str(shop.directory), folder=cwd).err)
+        assert advice is not None
+        shop.must(*shlex.split(advice[1]), *more, folder=cwd, stdin=LIVE)
+    assert shop.fw("get", "API_TOKEN").out.decode() == f"{LIVE}\n"
+    assert shop.find() == set()
+
+
+@pytest.mark.long
+def test_an_outsider_can_commit_but_a_damaged_team_file_stops_a_member(shop: Shop, tmp_path: Path) -> None:
+    shop.share_token()
+    assert shop.install().status == 0
+    stranger = {
+        name: value for name, value in shop.command.env.items() if not name.startswith(("XDG_", "FACTORYWAGER_"))
+    }
+    member, shop.command.env = shop.command.env, stranger | {"HOME": str(tmp_path / "stranger")}
+    (tmp_path / "stranger").mkdir()
+    done = shop.commit()
+    assert (done.status, "1 secret skipped" in done.err) == (0, True), done.err
+    done = shop.fw("scan", ".")
+    assert (done.status, "API_TOKEN" in done.err, "fw team add" in done.err) == (21, True, True), done.err
+    shop.command.env = member
+    shop.write("factorywager.team", "damaged\n")
+    done = shop.commit()
+    assert (done.status, "cannot search the source team" in done.err) == (1, True), done.err
+    assert [shop.fw("scan", ".", *more).status for more in ((), ("--except", "API_TOKEN"))] == [21, 0]
+
+
+@pytest.mark.long
+def test_the_hook_remembers_the_file_of_the_team_key(shop: Shop, tmp_path: Path) -> None:
+    shop.command.directory = tmp_path
+    team.have_key(shop.command)
+    shop.share_token()
+    assert shop.install().status == 0
+    del shop.command.env["FACTORYWAGER_TEAM_IDENTITY_FILE"]
+    shop.write("leak.txt", TOKEN)
+    assert shop.commit().status == 1
+
+
+@pytest.mark.long
+def test_every_mode_file_and_member_is_searched_for(shop: Shop) -> None:
+    shop.write("package.json", '{"workspaces": ["apps/*"]}')
+    for app in ("web", "api"):
+        shop.write(f"apps/{app}/package.json", '{"dependencies": {"next": "15"}}')
+    shop.write("apps/web/.env.local", f"API_TOKEN={TOKEN}\n")
+    shop.write("apps/api/.env.production", f"STRIPE_KEY={LIVE}\n")
+    shop.must("team", "init", "me")
+    shop.must("import", "--store", "team", "--yes", "apps/web/.env.local", "apps/api/.env.production")
+    shop.write("apps/web/leak.txt", f"{TOKEN} {LIVE}")
+    for folder in (".", "apps/web"):
+        assert shop.find(folder=folder) == {("leak.txt", "api-token"), ("leak.txt", "stripe-key")}
+    assert b"STRIPE_KEY (" in shop.fw("scan", ".").out
+
+
+def test_secrets_from_the_environment_are_found_and_settings_are_not(shop: Shop) -> None:
+    shop.write("factorywager.toml", MANIFEST + "API_TOKEN = {}\nEMPTY = {}\nLINK = {}\nHOST = { secret = false }\n")
+    shop.write("leak.txt", f"{TOKEN} shop.example.com fw://local.shop/api-token")
+    variables = {"API_TOKEN": TOKEN, "EMPTY": "", "HOST": "shop.example.com", "LINK": "fw://local.shop/api-token"}
+    assert shop.find(**variables) == {("leak.txt", "api-token")}
+    assert (
+        shop.fw("run", "--", sys.executable, "-m", "factorywager", "scan", ".", **variables | {"LINK": LIVE}).status
+        == 20
+    )
+    assert shop.find("--service", "x.y", ".", **variables) == set()
+    assert shop.commit().status == 0
+    assert "replace it where the environment variable is set" in shop.fw("scan", ".", **variables).err
+    assert b"at its source" in shop.fw("prove", ".", **variables).out
+
+
+def test_a_pattern_matches_either_spelling_of_an_undeclared_secret(shop: Shop) -> None:
+    shop.write("factorywager.toml", MANIFEST)
+    shop.must("set", "old-token", "--service", "local.shop", stdin=TOKEN)
+    shop.write("leak.txt", f"{TOKEN} {OWN}")
+    assert shop.find("--only", "OLD_*", ".") == shop.find("--only", "old-*", ".") == {("leak.txt", "old-token")}
+
+
+def test_a_value_that_lives_in_the_dotenv_file_is_no_finding(shop: Shop) -> None:
+    shop.write("factorywager.toml", MANIFEST + 'DEV_KEY = {}\n[dotenv]\nfiles = [".env"]\n')
+    shop.write(".env", f"DEV_KEY={TOKEN}\n")
+    assert shop.find() == shop.find(DEV_KEY=TOKEN) == set()
+
+
+def test_a_source_file_is_no_copy_until_it_is_staged(shop: Shop) -> None:
+    source = '[sources.local]\nkind = "file"\npath = "keys.env"\n'
+    shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["local"] }\n' + source)
+    shop.write("keys.env", f"API_TOKEN={TOKEN}\n")
+    shop.write("leak.txt", TOKEN)
+    assert shop.find() == {("leak.txt", "api-token")}
+    assert shop.git("add keys.env").status == 0
+    assert shop.find("--staged") == {("keys.env", "api-token")}
+
+
+def test_a_command_is_not_run_and_makes_only_the_scan_incomplete(shop: Shop) -> None:
+    source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "ran"]\n'
+    shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["tool"] }\n' + source)
+    shop.must("allow")
+    done = shop.fw("scan", ".")
+    assert (done.status, "API_TOKEN" in done.err, (shop.directory / "ran").exists()) == (21, True, False)
+    assert shop.git("add --all").status == 0
+    assert shop.fw("scan", "--hook", "pre-commit").status == 0
+
+
+def test_a_source_that_only_another_profile_reads_does_not_stop_a_commit(shop: Shop) -> None:
+    rest = '[profiles.production]\nchain = ["sealed"]\n[sources.sealed]\nkind = "file"\npath = "prod.env.age"\n'
+    shop.write("factorywager.toml", MANIFEST + "API_TOKEN = {}\n" + rest)
+    shop.write("prod.env.age", "age-encryption.org/v1\n")
+    assert shop.git("add --all").status == 0
+    assert shop.fw("scan", ".").status == 21
+    statuses = [
+        shop.fw("scan", "--hook", "pre-commit", FACTORYWAGER_PROFILE=each).status for each in ("", "production")
+    ]
+    assert statuses == [0, 21]
+
+
+def test_an_invalid_manifest_is_a_gap_unless_it_is_excluded(shop: Shop) -> None:
+    shop.write("fixtures/factorywager.toml", "[project")
+    done = shop.fw("scan", ".")
+    assert (done.status, "invalid manifest" in done.err) == (21, True), done.err
+    assert shop.find("--exclude", "fixtures", ".") == set()
+    shutil.move(shop.directory / "fixtures/factorywager.toml", shop.directory)
+    shop.write("leak.txt", OWN)
+    assert shop.find("--only", "other", ".") == {("leak.txt", "other")}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_vault", [False, True])
+def test_the_keyring_and_the_vault_are_both_searched_or_the_hook_fails(
+    keyring: GnomeKeyring, tmp_path: Path, has_vault: bool
+) -> None:
+    keyring.start()
+    shop = Shop(CommandLine(tmp_path), tmp_path / "shop")
+    del shop.command.env["FACTORYWAGER_HOME"]
+    shop.write("leak.txt", f"{TOKEN} {OWN}")
+    if has_vault:
+        shop.must("set", "old", "--store", "vault", stdin=OWN)
+    shop.must("set", "new", stdin=TOKEN)
+    assert {name for _, name in shop.find()} == ({"new", "old"} if has_vault else {"new"})
+    assert shop.git("init --quiet").status == shop.install().status == 0
+    shop.write("leak.txt", TOKEN)
+    shop.command.env = {name: os.environ[name] for name in ("HOME", "PATH")}
+    done = shop.commit()
+    assert (done.status, "keyring" in done.err) == (1, True), done.err

@@ -1,0 +1,149 @@
+"""What rules leave out is counted and makes a report incomplete, and a rules file that is no good costs only itself."""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.scan.files import FileLimits
+from factorywager.addons.scan.finding import ExclusionCount
+from factorywager.addons.scan.scan import ScanReport
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from harness.command_line import CommandLine
+from harness.pages.reference import problems
+
+_VALUE = "madeup_0123456789abcdefghijklmnop"
+
+
+@pytest.fixture
+def command(command: CommandLine) -> CommandLine:
+    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    return command
+
+
+@pytest.fixture
+def tree(tmp_path: Path) -> Path:
+    """A folder in which a dependency brought its own rules, and a copy that they leave out."""
+    (tmp_path / "vendor" / "dep").mkdir(parents=True)
+    (tmp_path / "vendor" / "dep" / "f").write_text(_VALUE)
+    (tmp_path / "fine").write_text("nothing")
+    (tmp_path / "vendor" / ".fwignore").write_text("*\n")
+    return tmp_path
+
+
+def test_a_dependency_cannot_hide_what_it_holds_from_a_proof(command: CommandLine, tree: Path) -> None:
+    done = command("prove", "--json", str(tree))
+    assert done.status == EXIT_FOUND
+    assert [each["path"] for each in json.loads(done.out)["scan"]["found"]] == [f"{tree}/vendor/dep/f"]
+    done = command("prove", "--json", "--fwignore", str(tree))
+    made = json.loads(done.out)
+    assert problems("prove", made) == []
+    assert (done.status, made["clean"], made["complete"], made["plan"]["fwignore"]) == (0, True, False, True)
+    assert made["scan"]["excluded"] == [{"by": f"{tree}/vendor/.fwignore", "files": 1, "directories": 1}]
+    page = command("prove", "--fwignore", str(tree)).out.decode()
+    assert f"EXCLUDED by {tree}/vendor/.fwignore: 1 file and 1 directory" in page
+    assert page.startswith("No plaintext copies found in what was searched")
+
+
+@pytest.mark.parametrize(
+    ("options", "by", "files"),
+    [
+        (["--exclude", "*"], "--exclude *", 1),
+        (["--exclude", "/fine", "--exclude", "vendor/"], "--exclude /fine", 1),
+        (["--since", "1d"], "--since ", 4),
+    ],
+)
+def test_what_an_option_leaves_out_is_in_the_report(
+    command: CommandLine, tree: Path, options: list[str], by: str, files: int
+) -> None:
+    for path in (tree / "fine", tree / "vendor/dep/f", tree / "vendor/.fwignore"):
+        os.utime(path, (0, 0))
+    if by.startswith("--since"):
+        (tree / "more").write_text("")
+        os.utime(tree / "more", (0, 0))
+    made = json.loads(command("prove", "--json", str(tree), *options).out)
+    assert (made["clean"], made["complete"]) == (True, False)
+    assert made["scan"]["excluded"][0]["by"].startswith(by)
+    assert made["scan"]["excluded"][0]["files"] == files
+    done = command("scan", str(tree), *options, "--verbose")
+    assert f"excluded by {by}" in done.err
+
+
+def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: Path) -> None:
+    for options in (["--exclude", "*"], ["--since", "1h", "--exclude", "vendor"]):
+        os.utime(tree / "fine", (0, 0))
+        done = command("prove", str(tree), *options)
+        assert done.status == EXIT_UNSEARCHED
+        assert done.out.decode().startswith("Inconclusive: everything was excluded")
+
+
+def test_a_moment_in_the_future_is_an_error_of_usage(command: CommandLine) -> None:
+    for verb in ("scan", "prove"):
+        done = command(verb, ".", "--since", "2999-01-01")
+        assert done.status == 2
+        assert "expected a time in the past" in done.err
+
+
+def test_a_program_that_asks_for_the_future_is_shown_what_it_leaves_out(
+    keep: Callable[..., None], search: Callable[..., ScanReport], tree: Path
+) -> None:
+    keep(entry=_VALUE)
+    report = search(tree / "fine", limits=FileLimits(since=time.time() + 3600))
+    assert [(each.files, each.directories) for each in report.excluded] == [(1, 0)]
+
+
+_BAD: dict[str, Callable[[Path], object]] = {
+    "a range that runs backwards": lambda path: path.write_text("[z-a]\n"),
+    "a class that is not closed": lambda path: path.write_text("[abc\n[[:nothing:]]\n!\n\\\n"),
+    "bytes that are not text": lambda path: path.write_bytes(b"\xff\xfe\xff\n\0\n"),
+    "a pipe": os.mkfifo,
+    "a directory": lambda path: path.mkdir(),
+    "a link": lambda path: path.symlink_to("/dev/zero"),
+    "a megabyte of rules": lambda path: path.write_text("x?*y[a-c]\n" * 100_000),
+    "ten thousand rules": lambda path: path.write_text("*a*b\n" * 10_000),
+    "a rule with a thousand stars": lambda path: path.write_text("*a" * 1000 + "\n" + "**/a/" * 1000 + "b\n"),
+}
+
+
+@pytest.mark.parametrize("kind", _BAD)
+def test_a_rules_file_that_is_no_good_costs_only_itself(
+    kind: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
+) -> None:
+    keep(entry=_VALUE)
+    bad, good = tmp_path / "vendor" / "x", tmp_path / "vendor" / "y"
+    for folder in (bad, good):
+        folder.mkdir(parents=True)
+        for name in ("f", "a" * 250):
+            (folder / name).write_text(_VALUE)
+    _BAD[kind](bad / ".fwignore")
+    (good / ".fwignore").write_text("f\n")
+    report = search(tmp_path)
+    assert {finding.target.path for finding in report.findings} == {
+        str(bad / "f"),
+        str(bad / ("a" * 250)),
+        str(good / ("a" * 250)),
+    }
+    assert report.excluded == [ExclusionCount(str(good / ".fwignore"), 1, 0)]
+
+
+@pytest.mark.parametrize("kind", ["a megabyte of rules", "ten thousand rules", "a pipe", "a link"])
+def test_a_rules_file_that_is_not_followed_is_reported(
+    kind: str, search: Callable[..., ScanReport], tmp_path: Path
+) -> None:
+    _BAD[kind](tmp_path / ".fwignore")
+    assert f"{tmp_path}/.fwignore" in [each.path for each in search(tmp_path).skipped]
+
+
+def test_rules_in_many_directories_do_not_add_up(search: Callable[..., ScanReport], tmp_path: Path) -> None:
+    folder = tmp_path
+    for _ in range(5):
+        folder /= "d"
+        folder.mkdir()
+        (folder / ".fwignore").write_text("*a*b\n" * 900)
+    report = search(tmp_path)
+    assert len([each for each in report.skipped if "ignore file not applied" in each.why]) == 3

@@ -1,0 +1,150 @@
+"""A report claims only what it searched: a path that could not be searched is a failure, and in the sealed report."""
+
+from __future__ import annotations
+
+import json
+import os
+import socket
+from pathlib import Path
+
+import pytest
+
+from factorywager import MemoryStore, Ref, Secret
+from factorywager.addons.scan.scan import Scope, scan
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.flow import blocking
+from factorywager.operations import Operations
+from harness.command_line import CommandLine
+from harness.forks import fork, status_of
+from harness.pages.reference import problems
+
+_VALUE = "madeup_0123456789abcdefghijklmnop"
+
+
+@pytest.fixture
+def command(command: CommandLine, tmp_path: Path) -> CommandLine:
+    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    (tmp_path / "clean").mkdir()
+    (tmp_path / "clean" / "f").write_text("nothing")
+    return command
+
+
+def _make(kind: str, directory: Path) -> str:
+    path = directory / kind
+    match kind:
+        case "a dangling link":
+            path.symlink_to("nowhere")
+        case "a circle of links":
+            path.symlink_to(path)
+        case "a pipe":
+            os.mkfifo(path)
+        case "a socket":
+            with socket.socket(socket.AF_UNIX) as own:
+                own.bind(os.path.relpath(path))
+        case "a directory below a file":
+            (directory / "file").write_text("")
+            return "file/x"
+        case "an overlong name":
+            return "x" * 300
+        case "a virtual file system":
+            return "/proc"
+    return str(path.relative_to(directory))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "kind",
+    [
+        "nowhere",
+        "a dangling link",
+        "a circle of links",
+        "a pipe",
+        "a socket",
+        "a directory below a file",
+        "an overlong name",
+        "a virtual file system",
+    ],
+)
+def test_a_path_that_cannot_be_searched_is_a_failure(
+    command: CommandLine, kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(command.directory)
+    path = _make(kind, command.directory)
+    for paths in ([path], ["clean", path], [path, "clean"]):
+        done = command("scan", *paths)
+        assert done.status == EXIT_UNSEARCHED
+        assert f"cannot search {path}" in done.err
+        done = command("prove", "--json", *paths)
+        assert done.status == EXIT_UNSEARCHED
+        report = json.loads(done.out)
+        assert problems("prove", report) == []
+        assert report["complete"] is False
+        assert [each["path"] for each in report["scan"]["unsearched"]] == [path]
+        (command.directory / "report").write_bytes(done.out)
+        assert command("prove", "--verify", "report").status == 0
+        assert "No plaintext copies found" not in command("prove", *paths).out.decode()
+        assert "No plaintext copies found" not in command("prove", "--html", *paths).out.decode()
+
+
+@pytest.mark.parametrize("kind", ["a file", "a directory"])
+def test_a_path_that_may_not_be_read_is_a_failure(kind: str, tmp_path: Path) -> None:
+    place = Path("/var/tmp") / f"{tmp_path.name}-{os.getpid()}"  # where everybody may look
+    place.mkdir(0o755)
+    path = place / kind
+    path.mkdir(0) if kind == "a directory" else path.touch(0)
+
+    def unsearched(path: Path) -> list[str]:
+        operations = Operations(MemoryStore())
+        blocking.run(operations.set(Ref("com.example.scan", "entry"), Secret(_VALUE)))
+        return [each.path for each in blocking.run(scan(operations, Scope([str(path)], places=frozenset()))).unsearched]
+
+    def work() -> None:
+        os.environ["FACTORYWAGER_HOME"] = str(place / "home")  # the present one is closed to others
+        if os.geteuid() == 0:  # root may read everything
+            os.seteuid(65534)
+        assert unsearched(path) == [str(path)]
+
+    assert unsearched(tmp_path) == []  # and imports what another user may not be able to read
+
+    try:
+        assert status_of(fork(work)) == 0
+    finally:
+        path.rmdir() if kind == "a directory" else path.unlink()
+        place.rmdir()
+
+
+def test_a_path_that_was_never_there_is_not_said_to_have_vanished(command: CommandLine) -> None:
+    (command.directory / "link").symlink_to("nowhere")
+    done = command("scan", "nowhere", "clean/f/x", "link")
+    for path in ("nowhere", "clean/f/x"):
+        assert f"cannot search {path}: no such file or directory" in done.err
+    assert "link: broken symbolic link" in done.err
+    assert "deleted during the scan" not in done.err
+
+
+def test_a_finding_comes_first(command: CommandLine) -> None:
+    (command.directory / "f").write_text(_VALUE)
+    done = command("scan", "--json", "nowhere", "f")
+    assert done.status == EXIT_FOUND
+    assert [each["path"] for each in json.loads(done.out)["unsearched"]] == ["nowhere"]
+
+
+def test_no_baseline_is_written_from_a_part(command: CommandLine) -> None:
+    done = command("scan", "--write-baseline", "baseline", "nowhere", "clean")
+    assert done.status == 3
+    assert not (command.directory / "baseline").exists()
+
+
+def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
+    done = command("scan", "--places", "git", "clean")
+    assert done.status == EXIT_UNSEARCHED
+    assert "cannot search git" in done.err
+    assert command("scan", "clean").status == 0
+    assert command("scan", "--places", "none", "clean").status == 0
+
+
+def test_what_is_below_a_path_and_cannot_be_read_is_passed_over(command: CommandLine) -> None:
+    (command.directory / "clean" / "link").symlink_to("nowhere")
+    done = command("prove", "--json", "clean")
+    assert done.status == 0
+    assert json.loads(done.out)["complete"] is False

@@ -1,0 +1,147 @@
+"""A Secret whose keys are variable names, on a real kube-apiserver; kubectl writes it and reads it back."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets, Sync
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from harness.command_line import CommandLine
+from harness.servers.kube_apiserver import ApiServer, api_server
+
+from .variable_project import VariableProject
+
+__all__ = ["api_server"]
+
+pytestmark = [pytest.mark.long, pytest.mark.release, pytest.mark.xdist_group("kube-apiserver")]
+
+_SYNC = '[sync.cluster]\nstore = "k8s"\n'
+
+
+class LiveSecret:
+    """The Secret ``live``, in a namespace of its own."""
+
+    def __init__(self, server: ApiServer) -> None:
+        self._server = server
+        self.namespace = server.create_namespace()
+        server.kubectl("create", "secret", "generic", "live", "--from-literal=DB_PASSWORD=old", "-n", self.namespace)
+
+    def read(self) -> dict[str, str]:
+        found = json.loads(self._server.kubectl("get", "secret", "live", "-n", self.namespace, "-o", "json"))
+        return {key: b64decode(value).decode() for key, value in found.get("data", {}).items()}
+
+    def patch(self, key: str, value: str | None) -> None:
+        patch = {"data": {key: None}} if value is None else {"stringData": {key: value}}
+        self._server.kubectl("patch", "secret", "live", "-n", self.namespace, "-p", json.dumps(patch))
+
+
+@pytest.fixture
+def live(api_server: ApiServer, command: CommandLine) -> LiveSecret:
+    secret = LiveSecret(api_server)
+    api_server.write_config(Path(command.env["HOME"], ".kube/config"), secret.namespace)
+    command.env["PATH"] = f"{api_server.programs}:{command.env['PATH']}"
+    return secret
+
+
+def _sync_by_stored_names(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The library reads no manifest, so it copies names as they are stored, as released versions of `fw sync` did."""
+    monkeypatch.setenv("PATH", command.env["PATH"])
+    sync = Sync(Secrets("vault", service="live"), other=Secrets("k8s", service="live"), owner="shop/cluster")
+    assert all(change.done for change in sync.apply().changes)
+
+
+def test_sync_updates_the_existing_key(command: CommandLine, live: LiveSecret) -> None:
+    fw = VariableProject(command, "live", _SYNC)
+    assert fw("sync", "apply").out.split()[-3:] == [b"DB_PASSWORD", b"pull", b"-"]
+    assert fw.read_variables() == "old None"
+    fw("set", "DB_PASSWORD", value="new")
+    fw("set", "API_TOKEN", value="token")
+    fw("sync", "apply")
+    assert (live.read(), fw.list_changes()) == ({"DB_PASSWORD": "new", "API_TOKEN": "token"}, {})
+    fw("sync", "undo")
+    assert live.read() == {"DB_PASSWORD": "old"}
+
+    live.patch("DB_PASSWORD", "theirs")
+    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
+    fw("sync", "apply", "--there", "DB_PASSWORD")
+    assert fw.read_variables() == "theirs token"
+    fw("delete", "DB_PASSWORD")
+    fw("sync", "apply", "--prune")
+    assert live.read() == {"API_TOKEN": "token"}
+
+
+@pytest.mark.parametrize("as_source", [False, True])
+def test_the_secret_serves_a_project(command: CommandLine, live: LiveSecret, as_source: bool) -> None:
+    if as_source:
+        fw = VariableProject(
+            command, "shop", '[sources.pod]\nkind = "k8s"\nservice = "live"\n[defaults]\nchain = ["pod"]\n'
+        )
+    else:
+        fw = VariableProject(command, "live")
+        command.env["FACTORYWAGER_STORE"] = "k8s"
+    assert (fw.read_variables(), fw("get", "DB_PASSWORD").out.strip()) == ("old None", b"old")
+    command.env["FACTORYWAGER_STORE"] = "k8s"
+    fw("set", "DB_PASSWORD", value="new")
+    fw("set", "API_TOKEN", value="token")
+    fw("delete", "API_TOKEN")
+    assert live.read() == {"DB_PASSWORD": "new"}
+    if not as_source:
+        fw("set", "UNDECLARED", value="x")
+        assert fw("list", "--names").out.split() == [b"DB_PASSWORD", b"UNDECLARED"]
+
+
+@pytest.mark.parametrize("words", [("migrate", ".env", "--all"), ("import", "--all")], ids=lambda each: each[0])
+def test_a_dotenv_file_adds_no_second_key(command: CommandLine, live: LiveSecret, words: tuple[str, ...]) -> None:
+    command.env["FACTORYWAGER_STORE"] = "k8s"
+    fw = VariableProject(command, "live")
+    if words[0] == "import":
+        (command.directory / "factorywager.toml").write_text('[project]\nname = "live"\n')
+    (command.directory / ".env").write_text("DB_PASSWORD=old\nAPI_TOKEN=token\n")
+    fw(*words)
+    assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
+
+
+def test_an_earlier_pull_is_found(command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch) -> None:
+    fw = VariableProject(command, "live", _SYNC)
+    _sync_by_stored_names(command, monkeypatch)
+    assert (fw.read_variables(), fw.list_changes()) == ("old None", {})
+    fw("set", "DB_PASSWORD", value="new")
+    fw("sync", "apply")
+    assert live.read() == {"DB_PASSWORD": "new"}
+
+
+def test_an_earlier_push_keeps_its_key(command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch) -> None:
+    fw = VariableProject(command, "live", _SYNC)
+    fw("set", "API_TOKEN", value="1")
+    _sync_by_stored_names(command, monkeypatch)
+    fw("set", "API_TOKEN", value="2")
+    fw("sync", "apply")
+    fw("delete", "API_TOKEN")
+    fw("sync", "apply", "--prune")
+    fw("sync", "undo")
+    assert live.read() == {"DB_PASSWORD": "old", "api-token": "2"}
+
+
+def test_both_spellings_keep_their_values(
+    command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fw = VariableProject(command, "live", _SYNC)
+    _sync_by_stored_names(command, monkeypatch)
+    with Secrets("vault", service="live") as secrets:  # no command creates a second spelling
+        secrets.set("db-password", "new")
+    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
+    assert live.read() == {"DB_PASSWORD": "old"}
+
+    _sync_by_stored_names(command, monkeypatch)
+    assert "also stored as db-password" in fw("sync", "apply").err
+    assert "has both DB_PASSWORD and db-password" in fw("run", "--store", "k8s", "--", "true").err
+    assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "db-password": "new"}, "new None")
+
+    fw("set", "--service", "live", "DB_PASSWORD", value="new")  # as the note advises
+    fw("delete", "--service", "live", "db-password")
+    fw("sync", "apply", "--prune")
+    assert (live.read(), fw.read_variables(), fw.list_changes()) == ({"DB_PASSWORD": "new"}, "new None", {})

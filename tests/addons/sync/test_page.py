@@ -1,0 +1,24 @@
+"""The commands of docs/guides/sync.md, run unchanged against a real OpenBao server."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from factorywager.stores.openbao.store import OpenBaoStore
+from harness.command_line import CommandLine, replay_guide
+from harness.servers.openbao import program
+
+PAGE = Path(__file__).parents[3] / "docs/guides/sync.md"
+
+
+@pytest.mark.long
+def test_the_page_s_commands(company: OpenBaoStore, command: CommandLine) -> None:
+    text = PAGE.read_text()
+    (declared,) = re.findall(r"^```toml\n(.*?)^```", text, re.M | re.S)
+    (command.directory / "factorywager.toml").write_text(declared)
+    command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
+    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", text, re.M | re.S)), command)

@@ -1,0 +1,156 @@
+"""Wishes of users beyond the merge: the newer value, renames as renames, and no surprise about rights."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.sync.merging import SyncConsent
+from factorywager.addons.sync.side import SideState, SyncSide
+from factorywager.errors import AccessDeniedError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.stores.openbao.store import OpenBaoStore
+from factorywager.stores.vault.store import VaultStore
+from harness import team
+from harness.command_line import CommandLine
+from harness.servers.openbao import Development
+
+from .machines import ALL, SERVICE, Machine, fill, held
+
+
+def test_the_newer_value_wins_by_name(machine: Machine, other: VaultStore) -> None:
+    fill(machine.store, {"ours": "old", "theirs": "old", "left": "old"})
+    fill(other, {"ours": "older", "theirs": "new", "left": "new"})
+    fill(machine.store, {"ours": "new"})
+    machine.apply(SyncConsent(newer=["ours", "theirs"]))
+    assert machine.entries() == {"ours": "new", "theirs": "new", "left": "old"}
+    assert machine.actions() == {"left": "conflict"}
+
+
+def test_nothing_is_newer_than_what_has_no_date(machine: Machine, other: VaultStore) -> None:
+    fill(machine.store, {"a": "1"})
+    machine.apply()
+    fill(machine.store, {"a": None})
+    fill(other, {"a": "2"})
+    assert "cannot tell which side is newer" in machine.actions(SyncConsent(newer=["a"]))["a"]
+
+
+def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
+    fill(machine.store, {"old": "1", "gone": "2", "there": "3"})
+    machine.apply()
+    fill(machine.store, {"old": None, "new": "1", "gone": None})
+    fill(other, {"there": None, "moved": "3"})
+    renamed = {change.name: change.renamed for change in machine.plan().changes if change.renamed}
+    assert renamed == {"old": "new", "there": "moved"}
+    assert "renamed to new; use --prune" in machine.actions(SyncConsent())["old"]
+    machine.apply()
+    assert machine.entries() == held(other) == {"new": "1", "moved": "3"}
+
+
+def test_the_old_name_stays_if_the_new_one_cannot_be_written(
+    machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fill(machine.store, {"old": "1"})
+    machine.apply()
+    fill(machine.store, {"old": None, "new": "1"})
+    change = SyncSide.change
+
+    def refusing(self: SyncSide, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
+        if name == "new":
+            raise AccessDeniedError("made up")
+        return (yield from change(self, name, value, state))
+
+    monkeypatch.setattr(SyncSide, "change", refusing)
+    assert machine.apply().failed.keys() == {"old", "new"}
+    assert held(other) == {"old": "1"}
+
+
+@pytest.fixture
+def reader(server: Development, company: OpenBaoStore, monkeypatch: pytest.MonkeyPatch) -> Iterator[OpenBaoStore]:
+    """The company's store, for a user who may write one entry and delete none."""
+    rules = f"""
+        path "secret/*" {{ capabilities = ["read", "list"] }}
+        path "secret/data/{SERVICE}/mine" {{ capabilities = ["read", "create", "update"] }}
+        path "secret/metadata/{SERVICE}/mine" {{ capabilities = ["read", "create", "update"] }}
+    """
+    assert server.api("PUT", "sys/policies/acl/reader", {"policy": rules})[0] == 204
+    _, made = server.api("POST", "auth/token/create", {"policies": ["reader"]})
+    monkeypatch.setenv("BAO_TOKEN", made["auth"]["client_token"])
+    store = OpenBaoStore()
+    yield store
+    store.close()
+
+
+@pytest.mark.long
+def test_what_a_token_may_not_do_is_said_beforehand(
+    tmp_path: Path, reader: OpenBaoStore, company: OpenBaoStore
+) -> None:
+    fill(company, {"a": "1", "b": "1"})
+    machine = Machine(tmp_path / "home", reader)
+    machine.apply()
+    fill(machine.store, {"a": "2", "b": None, "mine": "1", "new": "1"})
+    adopted = ALL._replace(adopt=["a", "b"])
+    assert machine.actions(adopted) == {
+        "a": "no permission to write it on the remote",
+        "b": "no permission to delete it on the remote",
+        "mine": "push",
+        "new": "no permission to write it on the remote",
+    }
+    assert machine.apply(adopted).failed == {}
+    assert held(company) == {"a": "1", "b": "1", "mine": "1"}
+
+
+@pytest.mark.external
+def test_an_empty_value_there_deletes_nothing_here(
+    machine: Machine, server: Development, company: OpenBaoStore
+) -> None:
+    """No store of ours has one, and to set one is to delete; a server's own page may make one."""
+    ours = Machine(machine.home, company)
+    fill(ours.store, {"a": "1", "b": "1"})
+    ours.apply()
+    server.api("POST", f"secret/data/{SERVICE}/a", {"data": {"value": ""}})
+    assert ours.actions() == {"a": "the value is empty or unreadable"}
+    ours.apply()
+    assert ours.entries() == {"a": "1", "b": "1"}
+
+
+@pytest.mark.long
+def test_a_saved_plan_is_done_as_it_was_seen(command: CommandLine) -> None:
+    team.pair(command)
+    for line in (["allow"], ["set", "--service", "p", "old"], ["sync", "apply"], ["delete", "--service", "p", "old"]):
+        assert command(*line, stdin=b"made-up").status == 0
+    assert command("sync", "plan", "--deletions", "1", "--save", "plan").status == 0
+    assert command("sync", "apply", "--plan", "plan", "--prune").status == 2
+    file = command.directory / "plan"
+    file.write_text(file.read_text().replace('"deletions": 1', '"deletions": null'))
+    assert "the plan is out of date" in command("sync", "apply", "--plan", "plan").err
+    file.write_text(file.read_text().replace('"deletions": null', '"deletions": 1'))
+    assert command("sync", "apply", "--plan", "plan").status == 0
+    assert command("get", "--service", "p", "--store", "team", "old").status == 3
+
+
+@pytest.mark.long
+def test_a_person_sees_the_rename_and_settles_the_conflict(command: CommandLine) -> None:
+    def do(*words: str, value: str = "") -> str:
+        done = command(*words, stdin=value.encode())
+        assert done.status == 0, done.err
+        return done.out.decode()
+
+    team.pair(command)
+    do("allow")
+    do("set", "--service", "p", "old", value="made-up")
+    do("sync", "apply")
+    do("delete", "--service", "p", "old")
+    do("set", "--service", "p", "new", value="made-up")
+    shown = do("sync", "plan", "--prune")
+    assert re.search(r"^old +rename to new +-$", shown, re.M), shown
+    do("sync", "apply", "--prune")
+    do("set", "--service", "p", "new", "--store", "team", value="theirs")
+    do("set", "--service", "p", "new", value="ours")
+    assert command("sync", "apply").status == 22
+    do("sync", "apply", "--here", "new")
+    assert do("get", "--service", "p", "new", "--store", "team") == "ours\n"

@@ -1,0 +1,194 @@
+"""Cases in which a daemon could change a result: plugins, slow readers, time limits, large input, and warnings."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import signal
+import subprocess
+import sys
+import termios
+import time
+from pathlib import Path
+
+import pytest
+
+from harness.process import PATIENCE, eventually
+from harness.servers.bus import Bus
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.terminal import Terminal
+
+from .conftest import Ready
+
+pytestmark = pytest.mark.long
+
+_PROVIDER = """
+import os
+from pathlib import Path
+from factorywager import Secret
+from factorywager.flow import Work
+
+FOLDER = Path(os.environ.get("DIRECTORY_STORE", os.path.expanduser("~/dev")))
+
+class Store:
+    name = "directory"
+    def get(self, ref, terms):
+        return (yield Work(lambda: Secret((FOLDER / ref.name).read_bytes()), terms.deadline))
+    def set(self, ref, value, terms, options):
+        yield from ()
+    def delete(self, ref, terms):
+        yield from ()
+    def close(self):
+        pass
+
+class Provider:
+    name = scheme = "directory"
+    summary = "plain files"
+    platforms = ()
+    def open(self, settings):
+        return Store()
+"""
+_LARGE = b"made-up-" * 8750  # more than a pipe holds
+_PLAIN = {"FACTORYWAGER_READY": "0"}
+
+
+def test_a_plugin_that_reads_a_variable_on_import(fresh: Ready, tmp_path: Path) -> None:
+    metadata = tmp_path / "site/directory_store-1.0.dist-info"
+    metadata.mkdir(parents=True)
+    (metadata / "METADATA").write_text("Name: directory-store\nVersion: 1.0\n")
+    (metadata / "entry_points.txt").write_text("[factorywager.stores]\ndirectory = directory_store:Provider\n")
+    (tmp_path / "site/directory_store.py").write_text(_PROVIDER)
+    fresh.env["PYTHONPATH"] += f"{os.pathsep}{tmp_path / 'site'}"
+    fresh.env["PYTHONDONTWRITEBYTECODE"] = "1"  # a new __pycache__ would look like an installation
+    for stage in ("dev", "prod"):
+        (fresh.home / stage).mkdir()
+        (fresh.home / stage / "key").write_text(f"made-up-{stage}")
+    fresh.start()
+    for stage in ("prod", "prod", "prod", "dev"):
+        env = {"DIRECTORY_STORE": str(fresh.home / stage)}
+        assert fresh("get", "--store", "directory", "key", env=env).out == f"made-up-{stage}\n".encode()
+    fresh.refused("get", "--store", "directory", "key")
+    assert fresh.served("get", "token").out == b"made-up-value\n"
+
+
+@pytest.mark.parametrize("name", ["LD_PRELOAD", "LD_AUDIT"])
+def test_an_injected_library_gets_no_daemon(fresh: Ready, name: str) -> None:
+    """Such a library reads its own variables when it is loaded, as libfaketime reads FAKETIME."""
+    os.kill(fresh.start(), signal.SIGKILL)
+    eventually(lambda: not fresh.servers, "the end of the server")
+    (path,) = fresh.runtime.glob("factorywager/ready-*[!k]")
+    fresh.env[name] = "libm.so.6"  # also for the server, so that nothing else tells the two apart
+    with subprocess.Popen([fresh.programs / "factorywager-plain", "serve", path], env=fresh.env) as server:
+        try:
+            eventually(lambda: fresh.servers, "a server")
+            assert fresh.refused("get", "token").out == b"made-up-value\n"
+        finally:
+            server.kill()
+
+
+def _count_unread(pipe: int) -> int:
+    return int.from_bytes(fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)), sys.byteorder)
+
+
+@pytest.mark.parametrize("env", [{}, _PLAIN], ids=["daemon", "plain"])
+def test_a_full_pipe_that_does_not_block(ready: Ready, env: dict[str, str]) -> None:
+    ready.plain("set", "large", stdin=_LARGE)
+    calls = ready.plain_calls
+    reading, writing = os.pipe()
+    os.set_blocking(writing, False)
+    size = fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, 4096)
+    client = subprocess.Popen(["fw", "get", "large"], stdout=writing, env={**ready.env, **env}, cwd=ready.directory)
+    os.close(writing)
+    with open(reading, "rb") as pipe:
+        eventually(lambda: _count_unread(reading) == size, "a full pipe")
+        assert pipe.read() == _LARGE + b"\n"
+    assert client.wait(PATIENCE) == 0
+    assert ready.plain_calls == calls + len(env)
+
+
+def test_a_file_that_takes_only_a_part(fresh: Ready) -> None:
+    fresh.plain("set", "large", stdin=_LARGE)
+    limited = ["prlimit", "--fsize=4096"]
+    fresh.env["PYTHONDONTWRITEBYTECODE"] = "1"  # Python would keep a truncated .pyc, which breaks later tests
+    fresh("get", "token", inside=limited)
+    eventually(lambda: fresh.servers, "a server")
+    results = []
+    for env in ({}, _PLAIN):
+        done = fresh("-c", "fw get large --color always > out", program="sh", inside=limited, env=env)
+        results.append((done, (fresh.directory / "out").read_bytes()))
+    assert results[0] == results[1]
+    assert (results[0][0].status, results[0][1]) == (16, _LARGE[:4096])
+    assert fresh.plain_calls == 4  # two `set`, the first `get`, and the one without the daemon
+
+
+def _time_plain_start(ready: Ready, *words: str) -> float:
+    """Run the client; return the seconds until it executed the plain program, at most."""
+    calls, begun = ready.plain_calls, time.monotonic()
+    client = ready.begin(*words)
+    eventually(lambda: ready.plain_calls > calls, "the plain program")
+    seconds = time.monotonic() - begun
+    assert client.communicate() == (b"made-up-value\n", b"")
+    return seconds
+
+
+@pytest.mark.parametrize("limit", [("--timeout", "1"), ("--timeout=1",)])
+def test_a_stopped_daemon_does_not_outlast_the_timeout(fresh: Ready, limit: tuple[str, ...]) -> None:
+    os.kill(fresh.start(), signal.SIGSTOP)
+    fresh("get", "token", *limit)  # a waiting worker may answer this one
+    assert _time_plain_start(fresh, "get", "token", *limit) < 5
+
+
+def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: GnomeKeyring) -> None:
+    """The client waits 5 s for the daemon, so a second full attempt would end after 25 s at the earliest."""
+    keyring.start()
+    fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "FACTORYWAGER_STORE": "secret-service"}
+    fresh.plain("set", "token", stdin=b"made-up-value")
+    fresh.start()
+    assert fresh.served("get", "token").out == b"made-up-value\n"
+    keyring.freeze()
+    begun = time.monotonic()
+    done = fresh("get", "token", "--timeout", "20")
+    assert 20 <= time.monotonic() - begun < 25
+    assert (done.status, "within 20 s" in done.err) == (11, True)
+
+
+def test_a_tool_that_sends_too_much(ready: Ready) -> None:
+    """`wc` counts what is left, so both have read equally much."""
+    line = "head -c 20000000 /dev/zero | { git-credential-factorywager get; echo $?; wc -c; }"
+    done, plain = ready("-c", line, program="sh"), ready.plain("-c", line, program="sh")
+    assert (done.out.split()[0], done.err) == (plain.out.split()[0], plain.err)
+    assert int(done.out.split()[1]) > 17_000_000
+
+
+def test_a_tool_that_never_ends_its_input(ready: Ready) -> None:
+    results = []
+    for env in ({}, _PLAIN):
+        reading, writing = os.pipe()
+        os.write(writing, b"protocol=https\n")
+        line = ["fw", "helper", "git", "--timeout", "1", "get"]
+        done = subprocess.run(line, stdin=reading, capture_output=True, env={**ready.env, **env}, timeout=25)
+        results.append((done.returncode, done.stdout, done.stderr))
+        os.close(reading)
+        os.close(writing)
+    assert results[0] == results[1]
+    assert b"was not closed within 1 s" in results[0][2]
+
+
+def test_a_typed_run_repeats_its_warning(fresh: Ready) -> None:
+    """A script sees it once; a person at a terminal sees it each time."""
+    (fresh.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
+    fresh.plain("set", "API_TOKEN", stdin=b"made-up-token")
+    (fresh.directory / ".env").write_text("API_TOKEN=made-up-outdated\n")
+    assert "warning" in fresh.plain("run", "true").err
+    fresh.start()
+    assert fresh.served("run", "true").err == ""
+    terminal = Terminal([str(fresh.programs / "fw"), "run", "true"], env=fresh.env, directory=fresh.directory)
+    assert terminal.end() == 0
+    assert "warning" in terminal.screen
+
+
+def test_a_copy_of_the_client_finds_the_plain_program_on_the_path(fresh: Ready) -> None:
+    copy = fresh.home / "fw"
+    copy.write_bytes((fresh.programs / "fw").read_bytes())
+    copy.chmod(0o755)
+    assert fresh("get", "token", program=str(copy), env=_PLAIN).out == b"made-up-value\n"

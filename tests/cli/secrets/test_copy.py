@@ -1,0 +1,360 @@
+"""`--copy`: the value is on the clipboard of a real desktop or terminal and nowhere else, and is gone in time."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import socket
+import sys
+from base64 import b64encode
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.cli.secrets.clipboard.keeper import KINDS, ValueFingerprint
+from factorywager.cli.secrets.clipboard.programs import ProgramClipboard
+from factorywager.cli.secrets.clipboard.wayland import supports_data_control
+from factorywager.cli.secrets.commands.copying import choose_clipboard
+from factorywager.model import Secret
+from harness.command_line import CommandLine
+from harness.memory import occurrences
+from harness.parts import require
+from harness.process import eventually
+from harness.servers.display import Sway, XDisplay
+from harness.terminal import Terminal
+
+pytestmark = pytest.mark.external
+
+VALUE = "made up: 7Qb2aZ93 ü\n"
+LATER = "600"  # seconds, which no test lasts
+
+
+@pytest.fixture
+def token(command: CommandLine) -> Iterator[CommandLine]:
+    """An entry to copy; no process of the test outlives it."""
+    assert command("set", "token", stdin=f"{VALUE}\n".encode()).status == 0
+    yield command
+    for keeper in _keepers():
+        os.kill(keeper, 9)
+
+
+@pytest.fixture(scope="module")
+def x() -> Iterator[XDisplay]:
+    display = XDisplay()
+    yield display
+    display.stop()
+
+
+@pytest.fixture(scope="module")
+def sway() -> Iterator[Sway]:
+    display = Sway()
+    yield display
+    display.stop()
+
+
+@pytest.fixture(params=["x", "sway"])
+def desktop(request: pytest.FixtureRequest, token: CommandLine) -> XDisplay | Sway:
+    display = request.getfixturevalue(request.param)
+    token.env.update(display.variables)
+    return display
+
+
+def _keepers() -> list[int]:
+    """The processes that keep a clipboard for this test."""
+    home = f"HOME={os.environ['HOME']}".encode()
+    return [
+        int(process.name)
+        for process in Path("/proc").glob("[0-9]*")
+        if b"clipboard.keeper" in _read(process / "cmdline") and home in _read(process / "environ").split(b"\0")
+    ]
+
+
+def _read(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError:
+        return b""
+
+
+def test_the_value_is_on_the_clipboard_and_printed_nowhere(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    done = token("get", "token", "--copy")
+    assert (done.status, done.out) == (0, b"")
+    assert "copied to the clipboard, which will be cleared in 45 seconds" in done.err
+    assert "7Qb2" not in done.err
+    assert desktop.paste() == VALUE.encode()
+    assert not [file for file in Path(os.environ["HOME"]).rglob("*") if file.is_file() and b"7Qb2" in file.read_bytes()]
+
+
+def test_it_is_emptied_when_the_time_is_over(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    assert token("get", "token", "--clear", "1").status == 0
+    eventually(lambda: not desktop.paste(), "the clipboard is empty")
+    eventually(lambda: not _keepers(), "the process has ended")
+    assert list(Path(os.environ["HOME"]).rglob("clipboard/*")) == []
+
+
+def test_what_was_copied_since_stays(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    assert token("get", "token", "--clear", "1").status == 0
+    desktop.copy("another text")
+    eventually(lambda: not _keepers(), "the process has ended")
+    assert desktop.paste() == b"another text"
+
+
+def test_what_a_clipboard_manager_has_taken_over_is_emptied(desktop: XDisplay | Sway) -> None:
+    environment = {**os.environ, **desktop.variables}
+    clipboard = KINDS["wayland" if isinstance(desktop, Sway) else "xclip"](environment)
+    value = Secret(VALUE)
+    clipboard.put(value)
+    desktop.copy(VALUE)
+    eventually(lambda: clipboard.wait(0.1) and not clipboard.serves, "the other program has it")
+    assert clipboard.holds(ValueFingerprint(value))
+    assert not clipboard.holds(ValueFingerprint(Secret("another")))
+    clipboard.empty()
+    assert desktop.paste() == b""
+
+
+def test_a_second_copy_has_its_whole_time(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    assert token("get", "token", "--clear", LATER).status == 0
+    (first,) = _keepers()
+    assert len(list(Path(os.environ["HOME"]).rglob("clipboard/*"))) == 1  # tells the processes whose turn it is
+    assert token("get", "token", "--clear", LATER).status == 0
+    eventually(lambda: first not in _keepers(), "the first process has ended")
+    assert desktop.paste() == VALUE.encode()
+    assert len(_keepers()) == 1
+
+
+def test_it_outlives_the_terminal(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    line = [sys.executable, "-m", "factorywager", "get", "token", "--clear", LATER]
+    terminal = Terminal(line, env=token.env, directory=token.directory)
+    terminal.expect("copied to the clipboard")
+    assert terminal.end() == 0
+    assert desktop.paste() == VALUE.encode()
+    assert len(_keepers()) == 1
+
+
+def test_zero_seconds_are_for_ever(desktop: XDisplay | Sway, token: CommandLine) -> None:
+    assert token("get", "token", "--clear", LATER).status == 0
+    (first,) = _keepers()
+    done = token("get", "token", "--clear", "0", "--json")
+    assert json.loads(done.out)["cleared"] is None
+    eventually(lambda: first not in _keepers(), "the process that would empty it has ended")
+    assert desktop.paste() == VALUE.encode()
+    desktop.copy("another text")
+    eventually(lambda: not _keepers(), "the process has ended")
+
+
+@pytest.mark.unmeasured
+def test_the_process_that_empties_an_x11_clipboard_does_not_have_the_value(x: XDisplay, token: CommandLine) -> None:
+    token.env.update(x.variables)
+    assert token("get", "token", "--clear", LATER).status == 0
+    (keeper,) = _keepers()
+    eventually(lambda: not occurrences(keeper, VALUE.encode()), "the value is wiped")
+    assert occurrences(keeper, b"clipboard.keeper")
+
+
+def test_a_generated_value_and_a_code(x: XDisplay, token: CommandLine) -> None:
+    token.env.update(x.variables)
+    done = token("set", "new", "--generate", "--copy")
+    assert (done.status, done.out) == (0, b"")
+    assert x.paste() + b"\n" == token("get", "new").out
+    assert token("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
+    assert token("otp", "account", "--copy").out == b""
+    assert re.fullmatch(rb"\d{6}", x.paste())
+
+
+@pytest.mark.long
+def test_a_pass_entry_is_copied_as_pass_copies_it(x: XDisplay, token: CommandLine) -> None:
+    token.env.update(x.variables)
+    entry, key = b"made-up\nlogin: alice\notpauth://totp/a?secret=JBSWY3DPEHPK3PXP", b"-----BEGIN X-----\nmade up"
+    for value, more, copied, note in [
+        (entry, (), b"made-up", "--lines all"),
+        (entry, ("--lines", "all"), entry, ""),
+        (key, (), key, "--lines first"),
+    ]:
+        assert token("set", "entry", stdin=value).status == 0
+        done = token("get", "entry", "--copy", *more)
+        assert (done.status, x.paste(), note in done.err) == (0, copied, True)
+
+
+def test_a_clipboard_manager_is_asked_to_forget_it(sway: Sway, token: CommandLine) -> None:
+    token.env.update(sway.variables)
+    assert token("get", "token", "--copy").status == 0
+    assert sway.paste("--type", "x-kde-passwordManagerHint") == b"secret"
+    assert sway.paste("--list-types").splitlines()[0] == b"text/plain;charset=utf-8"
+
+
+def test_a_long_value_is_pasted_whole(sway: Sway, token: CommandLine) -> None:
+    token.env.update(sway.variables)
+    assert token("set", "long", stdin=b"x" * 1_000_000).status == 0
+    assert token("get", "long", "--copy").status == 0
+    assert len(sway.paste()) == 1_000_000
+
+
+def test_xsel_serves_where_xclip_is_not(x: XDisplay, token: CommandLine, tmp_path: Path) -> None:
+    (xsel,) = require("xsel")
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/xsel").symlink_to(xsel)
+    token.env.update(x.variables, PATH=str(tmp_path / "bin"))
+    assert token("get", "token", "--clear", LATER).status == 0
+    assert x.paste() == VALUE.encode()
+    assert token("get", "token", "--clear", "1").status == 0
+    eventually(lambda: not x.paste(), "the clipboard is empty")
+    assert not list(Path(os.environ["HOME"]).rglob("xsel.log"))
+
+
+# What other systems' programs do, as far as their command lines are concerned: they copy, print, or empty.
+_DOUBLE = """#!/bin/sh
+case "$0 $*" in
+*-get*|*Get-Clipboard*) cat "${0%/*}/there" ;;
+*Clear*) : > "${0%/*}/there" ;;
+*) cat > "${0%/*}/there" ;;
+esac
+"""
+
+
+@pytest.mark.parametrize("name", ["termux", "powershell"])
+def test_programs_of_other_systems(name: str, tmp_path: Path) -> None:
+    for program in ("termux-clipboard-set", "termux-clipboard-get", "powershell.exe"):
+        (tmp_path / program).write_text(_DOUBLE)
+        (tmp_path / program).chmod(0o755)
+    clipboard = ProgramClipboard(name, {"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    value = Secret(VALUE)
+    clipboard.put(value)
+    assert (tmp_path / "there").read_text() == VALUE
+    assert clipboard.holds(ValueFingerprint(value))
+    assert not clipboard.holds(ValueFingerprint(Secret("another")))
+    clipboard.empty()
+    assert (tmp_path / "there").read_text() == ""
+
+
+@pytest.mark.parametrize(
+    ("environment", "programs", "kind"),
+    [
+        (
+            {"WSL_DISTRO_NAME": "Debian", "DISPLAY": ":0", "WAYLAND_DISPLAY": "wayland-0"},
+            "powershell.exe xclip",
+            "powershell",
+        ),
+        ({}, "termux-clipboard-set", "termux"),
+        ({"DISPLAY": ":0"}, "xsel", "xsel"),
+        ({"DISPLAY": ":0"}, "xsel xclip", "xclip"),
+        ({"DISPLAY": "localhost:10.0", "SSH_CONNECTION": "x"}, "xclip", "xclip"),
+        ({"DISPLAY": ":0", "WAYLAND_DISPLAY": "gone"}, "xclip", "xclip"),
+    ],
+)
+def test_the_clipboard_that_is_chosen(
+    environment: dict[str, str], programs: str, kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for program in programs.split():
+        (tmp_path / program).touch(0o755)
+    for name, value in environment.items():
+        monkeypatch.setenv(name, value)
+    assert choose_clipboard({**environment, "PATH": str(tmp_path)}) == kind
+
+
+def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without XDG_RUNTIME_DIR, the name of a display is no path; in /tmp, another user could listen there."""
+    monkeypatch.chdir(tmp_path)
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("wayland-0")
+        listener.listen()
+        listener.setblocking(False)
+        assert not supports_data_control({"WAYLAND_DISPLAY": "wayland-0"})
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+@pytest.mark.parametrize(
+    ("variables", "said"),
+    [
+        ({"DISPLAY": ":0", "PATH": "/nowhere"}, "hint: install xclip"),
+        ({}, "no clipboard is available"),
+        ({"DISPLAY": ":9999"}, "cannot access the clipboard: xclip"),
+    ],
+)
+def test_without_a_clipboard(variables: dict[str, str], said: str, token: CommandLine) -> None:
+    require("xclip")
+    done = token("get", "token", "--copy", env=variables)
+    assert (done.status, done.out) == (17, b"")
+    assert said in done.err
+    assert _keepers() == []
+
+
+def test_a_generated_value_that_cannot_be_copied_is_stored(token: CommandLine) -> None:
+    require("xclip")
+    done = token("set", "new", "--generate", "--copy", env={"DISPLAY": ":9999"})
+    assert (done.status, "stored com.factorywager.cli/new" in done.err) == (17, True)
+    assert len(token("get", "new").out) == 33
+
+
+# --- OSC 52 ---------------------------------------------------------------------------------
+
+
+def _at_terminal(token: CommandLine, *argv: str, **variables: str) -> Terminal:
+    env = {**token.env, "TERM": "xterm-256color", "SSH_CONNECTION": "made up", "COLUMNS": "200", **variables}
+    return Terminal(argv or _get(), env=env, directory=token.directory)
+
+
+def _get(*options: str) -> list[str]:
+    return [sys.executable, "-m", "factorywager", "get", "token", "--copy", *options]
+
+
+SEQUENCE = f"\x1b]52;c;{b64encode(VALUE.encode()).decode()}\a"
+
+
+def test_over_ssh_it_goes_to_the_terminal(token: CommandLine) -> None:
+    terminal = _at_terminal(token, *_get("--clear", "0"))
+    terminal.expect(SEQUENCE)
+    terminal.expect("(OSC 52, which some terminals ignore); it will not be cleared")
+    assert terminal.end() == 0
+
+
+def test_a_terminals_clipboard_is_emptied_whatever_it_holds(token: CommandLine) -> None:
+    shell = ["/bin/sh", "-c", '"$@"; read line', "sh", *_get("--clear", "1")]
+    terminal = _at_terminal(token, *shell)
+    terminal.expect(SEQUENCE)
+    terminal.expect("cleared in 1 seconds, even if you copy something else")
+    terminal.expect("\x1b]52;c;IA==\a\x1b]52;c;\a")
+    terminal.type("\n")
+    assert terminal.end() == 0
+
+
+def test_at_logout_nothing_holds_the_terminal(token: CommandLine) -> None:
+    terminal = _at_terminal(token, *_get("--clear", LATER))
+    terminal.expect(SEQUENCE)
+    terminal.expect("\x1b]52;c;IA==\a\x1b]52;c;\a")
+    assert terminal.end() == 0
+
+
+def test_screen_passes_it_on(token: CommandLine) -> None:
+    (screen,) = require("screen")
+    assert token("set", "token", stdin=b"x" * 1000).status == 0
+    (token.directory / "screenrc").write_text("startup_message off\n")
+    directory = token.directory / "screens"
+    directory.mkdir(0o700)
+    terminal = _at_terminal(
+        token, screen, "-c", "screenrc", *_get("--clear", "0"), SCREENDIR=str(directory), SHELL="/bin/sh"
+    )
+    terminal.expect(f"\x1b]52;c;{b64encode(b'x' * 1000).decode()}\a")
+    assert terminal.end() == 0
+
+
+def test_tmux_passes_it_on_and_keeps_nothing(token: CommandLine) -> None:
+    (tmux,) = require("tmux")
+    line = f"{' '.join(_get('--clear', '0'))}; {tmux} list-buffers; echo buffers: none; read line"
+    terminal = _at_terminal(token, tmux, "-f", os.devnull, "-S", "socket", "new-session", line)
+    terminal.expect(f"52;;{b64encode(VALUE.encode()).decode()}\a")
+    terminal.expect("buffers: none")
+    assert "factorywager:" not in terminal.screen
+    terminal.type("\n")
+    assert terminal.end() == 0
+
+
+def test_tmux_knows_of_no_clipboard(token: CommandLine) -> None:
+    (tmux,) = require("tmux")
+    line = f"{' '.join(_get())}; read line"
+    terminal = _at_terminal(token, tmux, "-f", os.devnull, "-S", "socket", "new-session", line, TERM="screen")
+    terminal.expect("tmux reports that your terminal has no clipboard")
+    terminal.type("\n")
+    assert terminal.end() == 0

@@ -1,0 +1,202 @@
+"""`copy` and `rename`: what an entry has goes along, nothing is lost or overwritten, and references are named."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+from contextlib import closing
+from itertools import count
+
+import pytest
+
+from factorywager.cli.main import main
+from factorywager.cli.secrets import moving
+from factorywager.cli.secrets.commands import relocation
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.operations import Operations
+from factorywager.records import leaks
+from factorywager.stores.abilities import Former
+from factorywager.stores.vault.store import VaultStore
+from harness.command_line import CommandLine
+from harness.forks import die_at_line, fork, status_of
+from harness.plugin.repeats import stride
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.terminal import Terminal
+
+VALUES = ("one", "two", "three")
+
+
+@pytest.fixture
+def filled(command: CommandLine) -> CommandLine:
+    """An entry with a history and an expiry date."""
+    for value in VALUES:
+        assert command("set", "old", "--expires", "90d", stdin=value.encode()).status == 0
+    return command
+
+
+def _values(command: CommandLine, *name: str) -> list[str]:
+    """All that the entry has had, the oldest first; nothing if it is not there."""
+    versions = command("history", *name, "--json")
+    numbers = [each["version"] for each in json.loads(versions.out)] if versions.status == 0 else []
+    return [command("get", *name, "--version", str(number)).out.decode().strip() for number in numbers]
+
+
+def _info(command: CommandLine, *options: str) -> dict[str, dict[str, str]]:
+    return {each["name"]: each for each in json.loads(command("list", "--json", *options).out)}
+
+
+def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
+    before = _info(filled)["old"]
+    done = filled("rename", "old", "new")
+    assert done.status == 0, done.err
+    assert "renamed com.factorywager.cli/old to com.factorywager.cli/new" in done.err
+    after = _info(filled)
+    assert set(after) == {"new"}
+    assert (after["new"]["expires"], after["new"]["modified"]) == (before["expires"], before["modified"])
+    assert _values(filled, "new") == [*VALUES]
+
+
+def test_a_date_is_brought_to_an_entry_that_has_the_value(filled: CommandLine) -> None:
+    assert filled("set", "new", stdin=b"three").status == 0
+    assert filled("copy", "old", "new").status == 0
+    dates = _info(filled)
+    assert dates["new"]["expires"] == dates["old"]["expires"]
+
+
+def test_copy_to_another_service(filled: CommandLine) -> None:
+    for line in (["copy", "old", "--to-service", "com.example.a"], ["copy", "old", "fw://com.example.b/x"]):
+        assert filled(*line).status == 0
+    assert _values(filled, "old", "--service", "com.example.a") == [*VALUES]
+    assert _values(filled, "x", "--service", "com.example.b") == _values(filled, "old") == [*VALUES]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("store", "other"), [("vault", "secret-service"), ("secret-service", "vault")])
+def test_to_another_store_and_back(store: str, other: str, keyring: GnomeKeyring, command: CommandLine) -> None:
+    keyring.start()
+    command.env["FACTORYWAGER_STORE"] = store
+    for value in VALUES:
+        assert command("set", "old", "--expires", "90d", stdin=value.encode()).status == 0
+    expires = _info(command)["old"]["expires"]
+    assert command("rename", "old", "--to-store", other).status == 0
+    assert _values(command, "old") == []
+    assert _values(command, "old", "--store", other) == [*VALUES]
+    assert _info(command, "--store", other)["old"]["expires"] == expires
+    assert command("rename", "old", "new", "--store", other, "--to-store", store).status == 0
+    assert _values(command, "new") == [*VALUES]
+    assert _info(command)["new"]["expires"] == expires
+
+
+def test_what_a_store_cannot_keep_is_lost_only_with_leave(filled: CommandLine) -> None:
+    assert filled("team", "init", "alice").status == 0
+    done = filled("rename", "old", "--to-store", "team")
+    assert done.status == 12
+    assert "the team store cannot keep 2 previous versions; nothing was changed" in done.err
+    assert filled("list", "--store", "team", "--count").out == b"0\n"
+    copied = filled("copy", "old", "--to-store", "team")
+    assert (copied.status, "without 2 previous versions" in copied.err) == (0, True)
+    assert filled("rename", "old", "--to-store", "team", "--yes").status == 0
+    assert filled("get", "old", "--store", "team").out == b"three\n"
+    assert _values(filled, "old") == []
+
+
+def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLine) -> None:
+    former = [Former(Secret(f"value-{number}"), None) for number in range(12)]
+    with closing(Operations(VaultStore())) as operations:
+        kept, lost = run(moving.fit_to_store(moving.SourceEntry(Secret("value-12"), former, None, None), operations))
+        run(moving.write_entry_copy(kept, moving.EntryLocation(operations, Ref(DEFAULT_SERVICE, "new"))))
+    assert lost == ["3 previous versions"]
+    assert _values(command, "new") == [f"value-{number}" for number in range(3, 13)]
+
+
+@pytest.mark.parametrize("verb", ["copy", "rename"])
+def test_another_value_is_not_overwritten(verb: str, filled: CommandLine) -> None:
+    assert filled("set", "new", stdin=b"another").status == 0
+    done = filled(verb, "old", "new")
+    assert (done.status, "already has a different value; nothing was changed" in done.err) == (12, True)
+    assert filled("get", "new").out == b"another\n"
+    assert filled(verb, "old", "new", "--yes").status == 0
+    assert _values(filled, "new") == ["another", *VALUES]
+
+
+@pytest.mark.parametrize(
+    ("line", "status", "said"),
+    [
+        (["rename", "old", "old"], 2, "the same secret"),
+        (["rename", "old", "--to-store", "vault"], 2, "the same secret"),
+        (["copy", "old"], 2, "missing destination"),
+        (["copy", "old", "fw://a/b?version=1"], 2, "a TARGET reference cannot"),
+        (["copy", "old", "fw://a/b", "--to-service", "c"], 2, "a TARGET reference cannot"),
+        (["rename", "nothing", "new"], 3, "no secret named nothing"),
+        (["copy", "old", "--to-service", "com.factorywager.vault"], 2, "reserved for FactoryWager"),
+    ],
+)
+def test_what_is_refused_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
+    done = filled(*line)
+    assert (done.status, said in done.err) == (status, True), done.err
+    assert _values(filled, "old") == [*VALUES]
+    assert list(_info(filled, "--all")) == ["old"]
+
+
+@pytest.mark.long
+def test_killed_at_any_line(filled: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The value is never gone, and the same command ends the work."""
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    names, killed, step = ["old", "new"], 0, stride(4)
+    for number in count(1, step):
+
+        def work() -> None:
+            die_at_line(number, moving, relocation)  # noqa: B023
+            os._exit(main(["rename", *names]))
+
+        status = status_of(fork(work))
+        there = [_values(filled, name) for name in names]
+        assert [*VALUES] in there
+        if status != -signal.SIGKILL:
+            assert (status, there) == (0, [[], [*VALUES]])
+            break
+        killed += 1
+        if there[0]:
+            assert filled("rename", *names).status == 0
+            assert [_values(filled, name) for name in names] == [[], [*VALUES]]
+        names.reverse()
+    assert killed > 80 // step
+
+
+def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
+    (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\n")
+    assert command("migrate", "--replace", "--declare").status == 0
+    done = command("rename", "api-token", "other")
+    assert done.status == 0, done.err
+    (service,) = {each["service"] for each in json.loads(command("list", "--all", "--json").out)}
+    assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
+    assert "still reads API_TOKEN from the old location; rename the variable to OTHER there" in done.err
+    assert 'or keep API_TOKEN and add name = "other" to its declaration' in done.err
+    assert "undoing earlier imports or migrations will not affect " in done.err
+    file = command.directory / "factorywager.toml"
+    file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
+    assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"
+
+
+def test_a_leaked_value_stays_leaked(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert command("set", "old", stdin=b"made-up").status == 0
+    with closing(Operations(VaultStore())) as operations:
+        run(leaks.record_leaks(operations, {Ref(DEFAULT_SERVICE, "old"): "a public page"}, 1_800_000_000))
+    assert command("rename", "old", "new").status == 0
+    found = json.loads(command("status", "--json").out)["found"]
+    assert [(each["why"], each["name"]) for each in found if each["why"] == "leaked"] == [("leaked", "new")]
+
+
+@pytest.mark.parametrize(("answer", "status", "value"), [("n", 6, b"another\n"), ("y", 0, b"three\n")])
+def test_a_person_is_asked(answer: str, status: int, value: bytes, filled: CommandLine) -> None:
+    assert filled("set", "new", stdin=b"another").status == 0
+    line = [sys.executable, "-m", "factorywager", "copy", "old", "new"]
+    terminal = Terminal(line, env={**filled.env, "TERM": "dumb"}, directory=filled.directory)
+    terminal.expect("com.factorywager.cli/new in the vault already has a different value. Continue? [y/N]")
+    terminal.type(f"{answer}\n")
+    assert terminal.end() == status
+    assert filled("get", "new").out == value

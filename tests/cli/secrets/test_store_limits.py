@@ -1,0 +1,139 @@
+"""A name or value over a store's limit is rejected before a change of several steps begins."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+import pytest
+
+from addons.backup.workshop import Computer
+from addons.rotation.campaign import rotations, store, stored
+from addons.rotation.test_machine import Door
+from addons.sync.machines import SERVICE, Machine, fill, held
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.errors import ArgumentValueError, TooLongError
+from factorywager.flow.blocking import run
+from factorywager.migration import adopt
+from factorywager.model import Foreign, Ref, Secret
+from factorywager.operations import Operations
+from factorywager.operations.dry_run import DryRunOperations
+from factorywager.operations.limits import PlannedEntry, require_fit
+from factorywager.stores.aws.parameters import ParameterStore
+from factorywager.stores.aws.store import AwsStore
+from factorywager.stores.azure.store import AzureStore
+from factorywager.stores.credential_manager.store import CredentialManagerStore
+from factorywager.stores.google.store import GoogleStore
+from factorywager.stores.kubernetes.store import KubernetesStore
+from factorywager.stores.limits import check_limits
+from factorywager.stores.memory import MemoryStore
+from factorywager.stores.store import Store
+from factorywager.stores.vault import entries
+from factorywager.stores.vault.store import VaultStore
+
+
+class SmallStore(MemoryStore):
+    """A mock of a provider that only declares its limit."""
+
+    name = "small"
+    longest_value = 8
+    shares_places = False
+
+
+@pytest.mark.parametrize(
+    ("kind", "longest", "long_name"),
+    [
+        (CredentialManagerStore, 2560, 514),
+        (AwsStore, 65_536, 513),
+        (ParameterStore, 4096, 2049),
+        (GoogleStore, 65_536, 256),
+        (AzureStore, 25_600, 257),
+        (KubernetesStore, 1 << 20, 254),
+    ],
+)
+def test_stores_check_their_limits_without_a_connection(kind: type[Store], longest: int, long_name: int) -> None:
+    unconnected = object.__new__(kind)
+    check_limits(unconnected, Ref("service", "name"), Secret("x" * longest))
+    with pytest.raises(TooLongError):
+        check_limits(unconnected, Ref("service", "name"), Secret("x" * (longest - 1) + "ß"))
+    with pytest.raises((TooLongError, ArgumentValueError)):
+        check_limits(unconnected, Ref("service", "n" * long_name), Secret("x"))
+
+
+def test_every_rejected_entry_is_named_and_no_value_is() -> None:
+    values = {"A": "made-up-value", "B": "fits", "C": "made-up-other"}
+    planned = [PlannedEntry(name, Ref("service", name), Secret(value)) for name, value in values.items()]
+    with pytest.raises(TooLongError) as raised:
+        run(require_fit(Operations(SmallStore()), planned))
+    assert (
+        str(raised.value) == "small: cannot store A, C: value too long: "
+        "this store allows at most 8 bytes; nothing was changed"
+    )
+
+
+def test_a_name_over_the_general_limit_is_rejected() -> None:
+    with pytest.raises(ArgumentValueError, match="4,096"):
+        run(require_fit(Operations(MemoryStore()), [PlannedEntry("A", Ref("service", "n" * 4097), Secret("x"))]))
+
+
+def test_a_dry_run_knows_the_limit() -> None:
+    with pytest.raises(TooLongError):
+        run(DryRunOperations(SmallStore()).set(Ref("com.example.tool", "name"), Secret("made-up-value")))
+
+
+def test_a_dry_run_of_a_restore_names_what_does_not_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))  # so that it is restored
+    old = Computer(tmp_path / "old")
+    old.put("long", "made-up-value")
+    old.put("short", "fits")
+    old.back_up(tmp_path / "backup")
+    restoring = Computer(tmp_path / "new", SmallStore()).restore(tmp_path / "backup", rehearses=True)
+    assert [(type(error), error.name) for error in restoring.failed] == [(TooLongError, "long")]
+
+
+def test_sync_predicts_and_skips_what_does_not_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))
+    other = SmallStore()
+    machine = Machine(tmp_path / "home", other)
+    fill(machine.store, {"long": "made-up-value", "short": "fits"})
+    assert list(run(machine.syncs.check_writable(machine.plan()))) == ["long"]
+    assert held(other) == {}
+    assert "cannot store long" in str(machine.apply().failed["long"])
+    assert held(other) == {"short": "fits"}
+
+
+@pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True, mints=True)], ids=["generated", "made by the target"])
+def test_rotate_keeps_the_old_value_valid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, facts: Facts) -> None:
+    door = Door(tmp_path / "door", facts)
+    first = door.renew()
+    ref = store("login", first)
+
+    def check_length(self: VaultStore, ref: Ref, value: Secret) -> None:  # the journal has no such limit
+        check_limits(type("Limit", (), {"name": "vault", "longest_value": len(first)})(), ref, value)
+
+    monkeypatch.setattr(VaultStore, "check_limits", check_length)
+    with pytest.raises(TooLongError, match=r"the new value of login.*nothing was changed"):
+        run(rotations(door.make).rotate(RotationTask(ref, "door", {})))
+    assert (stored(ref), json.loads(door.path.read_text())) == (first, [first])
+    assert run(rotations(door.make).journals()) == []
+
+
+def test_the_vault_checks_its_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 8)
+    with pytest.raises(TooLongError):
+        check_limits(VaultStore(os.environ["FACTORYWAGER_HOME"]), Ref("service", "name"), Secret("made-up-value"))
+
+
+def test_adopt_writes_nothing_if_one_value_does_not_fit() -> None:
+    small = SmallStore()
+    adoptions = [
+        adopt.Adoption(
+            Foreign(service=SERVICE, name=name, store="small", writer="keytar", handle=name), Secret(value), "new"
+        )
+        for name, value in {"short": "fits", "long": "made-up-value"}.items()
+    ]
+    with pytest.raises(TooLongError, match=f"cannot store {SERVICE}/long"):
+        run(adopt.apply_adoptions(Operations(small), adoptions, {}, remove=False))
+    assert held(small) == {}

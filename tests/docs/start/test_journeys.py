@@ -1,0 +1,198 @@
+"""The pages under docs/start, followed word for word by people who have just installed the program."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from harness.mocks.issuers import GitHub
+from harness.pages.journey import PAGES, README, effort, follow, parts
+from harness.shell import Shell
+
+from . import projects
+from .projects import SECRET
+
+Machine = Callable[..., Shell]
+
+
+def _assert_short(text: str, line: str) -> None:
+    """It is not far from the installation to the running program."""
+    commands, questions = effort(text, line)
+    assert commands <= 3
+    assert questions <= 1
+
+
+@pytest.mark.external
+def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) -> None:
+    text = parts("tool.md")[""]
+    program = tmp_path / "ada" / "shipit.py"
+    shown = follow(text, machine("ada"), secret="ada-made-up-17", edit=lambda _, block: program.write_text(block))
+    assert shown == "deploying as ada\n"
+    _assert_short(text, "python shipit.py deploy")
+
+
+def _follow_project_page(title: str, line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
+    page = parts("project.md")
+    assert line in follow(page[""], shell)  # the page shows what the program says
+    shown = follow(page[title], shell, until={line: until} if until else {}, statuses={line: status})
+    assert f"port 3000, key {SECRET}\n" in shown
+    _assert_short(page[""] + page[title], line)
+
+
+@pytest.mark.long
+def test_a_node_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+    projects.node(tmp_path / "ada" / "shop")
+    _follow_project_page("Node", "fw run -- npm start", machine("ada", "shop"))
+
+
+@pytest.mark.long
+def test_a_django_project_leaves_its_env_file(machine: Machine, setting: str, tmp_path: Path) -> None:
+    projects.django(tmp_path / "ada" / "shop")
+    line = "fw run -- python manage.py runserver"
+    status = int(setting == "powershell")  # it counts Ctrl-C as a failure
+    _follow_project_page("Django", line, machine("ada", "shop"), "Quit the server with", status)
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash", "powershell", "darwin")  # the tests have no Compose for Windows
+def test_a_compose_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+    projects.compose(tmp_path / "ada" / "shop")
+    _follow_project_page("docker compose", "fw run -- docker compose up", machine("ada", "shop"))
+
+
+@pytest.mark.long
+def test_a_team_of_two_shares_a_project(machine: Machine, tmp_path: Path) -> None:
+    page = parts("team.md")
+    alice, nina = machine("alice"), machine("nina")
+    projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
+    follow(page["Nina makes a key"], nina)
+    shutil.move(tmp_path / "nina" / "nina.pub", tmp_path / "alice" / "shop")
+    assert alice.type("cd shop").status == 0
+    follow(page["Alice shares the secrets"], alice)
+    assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the app"], nina)
+    hers = [text for title, text in page.items() if not title or title.startswith("Nina")]
+    _assert_short("".join(hers), "fw run -- npm start")
+
+
+@pytest.mark.long
+def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path) -> None:
+    text = parts("team.md")["Without a team file"]
+    alice, nina = machine("alice"), machine("nina")
+    projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
+    for line in ("cd shop", "fw import --only STRIPE_KEY", "git add .", 'git commit -m "Declare"', "git push"):
+        assert alice.type(line).status == 0, line
+    assert f"port 8000, key {SECRET}\n" in follow(text, nina, secret=SECRET)
+    _assert_short(text, "fw run -- npm start")
+
+
+@pytest.mark.parametrize("page", [README, *sorted(PAGES.glob("*.md"))], ids=lambda page: page.name)
+def test_a_page_warns_of_powershell_s_alias_before_fw_is_typed(page: Path) -> None:
+    before, found, _ = page.read_text().partition("\nfw ")
+    assert not found or "PowerShell" in before
+
+
+@pytest.mark.long
+def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, tmp_path: Path, github: GitHub) -> None:
+    page, home = parts("leaked.md"), tmp_path / "ada"
+    old, new = (f"ghp_MadeUp{word}MadeUpMadeUpMadeUpMadeUp12Ab" for word in ("Old", "New"))
+    github.valid.add(old)
+    copies = [home / ".bash_history", home / "shop" / "deploy.log"]
+    shell = machine("ada", "shop")
+    for copy in copies:
+        copy.write_text(f"curl -H 'Authorization: Bearer {old}' https://api.github.com\n")
+    follow(page[""], shell, secret=old)
+    rotate = "fw rotate github-token --leaked"
+    here = page["Replace and revoke it"].replace(f"\n{rotate}\n", f"\n{rotate} --at {github.url}\n")
+    assert here.count(f"--at {github.url}\n") == here.count("\nfw ")  # no test sends anything to GitHub
+    follow(here, shell, secret=new)
+    assert github.valid == set()
+    assert shell.type("fw get github-token").text == f"{new}\n"
+    shown = follow(page["Remove the copies"], shell, statuses={"fw scan --earlier": 20})
+    assert all(copy.name in shown for copy in copies)
+    follow(page["See what is left"], shell)
+    assert effort("".join(page.values()), "fw scan --earlier").commands <= 3
+
+
+@pytest.mark.long
+def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path) -> None:
+    page = parts("laptop.md")
+    old, new = machine("ada", "shop"), machine("adas-new")
+    projects.node(tmp_path / "ada" / "shop")
+    _imported(old)
+    assert old.type("cd ..").status == 0
+    follow(page["On the old laptop"], old, secret="made up of words")
+    shutil.copy(tmp_path / "ada" / "moving.age", tmp_path / "adas-new")
+    shutil.copytree(tmp_path / "ada" / "shop", tmp_path / "adas-new" / "shop")
+    follow(page["On the new laptop"], new, secret="made up of words")
+    assert new.type("cd shop").status == 0
+    assert f"port 3000, key {SECRET}\n" in new.type("fw run -- npm start").text
+    assert effort("".join(page.values()), "fw vault restore moving.age").commands == 2
+
+
+@pytest.mark.long
+def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_path: Path) -> None:
+    page, home = parts("leave.md"), tmp_path / "ada"
+    projects.node(home / "shop")
+    shell = machine("ada", "shop")
+    before = (home / "shop" / ".env").read_text()
+    _imported(shell)
+    follow(page[""], shell)
+    assert (home / "shop" / ".env").read_text() == before
+    _imported(shell)
+    assert shell.type("fw migrate --forget").status == 0
+    with (home / "shop" / ".env").open("a") as file:
+        file.write("# later\n")
+    follow(page["After 30 days"], shell)
+    assert (home / "shop" / ".env").read_text() == f"{before}# later\n"
+    assert shell.type("fw allow").status == 0
+    follow(page["Take everything with you"], shell)
+    assert "sk_" in (home / "shop" / "all.json").read_text()
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash", "darwin")
+def test_uninstalling_leaves_only_the_manifest(machine: Machine, setting: str, tmp_path: Path) -> None:
+    home, shell = tmp_path / "ada", machine("ada", "shop")
+    assert shell.type("echo made-up-8Hq2Zx9L | fw set token --service com.vendor.cli").status == 0
+    assert _uninstall(shell, home, "sh") == f"{home}/shop/factorywager.toml\n"
+    if setting == "darwin":  # another program's entry in the Keychain; the vault goes with its folder
+        assert shell.type("fw get token --service com.vendor.cli").text == "made-up-8Hq2Zx9L\n"
+
+
+@pytest.mark.settings("powershell")
+def test_uninstalling_on_windows_leaves_only_the_manifest(machine: Machine, tmp_path: Path) -> None:
+    """PowerShell runs on Linux here, with all of the program's folders in one place, as on Windows."""
+    home = tmp_path / "ada"
+    names = ("LOCALAPPDATA", "XDG_DATA_HOME", "XDG_STATE_HOME", "XDG_CACHE_HOME")
+    shell = machine("ada", "shop", has_hook=False, **dict.fromkeys(names, str(home / "AppData" / "Local")))
+    assert _uninstall(shell, home, "powershell") == "shop/factorywager.toml\n"
+
+
+def _uninstall(shell: Shell, home: Path, language: str) -> str:
+    """Import a project, and follow the section "Uninstall". Its pipx is a mock, so `fw` can show that all is gone."""
+    projects.node(home / "shop")
+    _imported(shell)
+    projects.write_program(home, "pipx", "exit 0")
+    steps = parts("leave.md")["Uninstall"].replace("--service local.shop", "--service local.shop --yes")
+    shown = follow(steps, shell, language=language)
+    assert shell.type("factorywager get STRIPE_KEY").status == 3
+    return shown
+
+
+def _imported(shell: Shell) -> None:
+    assert shell.type("factorywager import --only STRIPE_KEY").status == 0
+
+
+@pytest.mark.long
+def test_a_job_in_ci_has_its_values_from_the_environment(machine: Machine, tmp_path: Path) -> None:
+    folder = tmp_path / "runner" / "shop"
+    projects.node(tmp_path / "ada" / "shop")
+    _imported(machine("ada", "shop"))
+    shutil.copytree(tmp_path / "ada" / "shop", folder, ignore=shutil.ignore_patterns(".env"))
+    projects.write_program(folder.parent, "make", "node server.js")
+    shell = machine("runner", "shop", CI="true", STRIPE_KEY=SECRET)
+    assert shell.type("fw run --mask -- make deploy").text == "port 8000, key [masked:STRIPE_KEY]\n"
+    follow(parts("ci.md")[""], shell)

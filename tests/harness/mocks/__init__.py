@@ -1,0 +1,1 @@
+"""Mocks of services and programs that cannot run in a test."""

@@ -1,0 +1,1 @@
+"""Code that generates or follows pages of the documentation."""

@@ -1,0 +1,1 @@
+"""Windows under Wine, PowerShell, and the Darwin-like Python with its mocks."""

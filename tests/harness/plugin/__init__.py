@@ -1,0 +1,1 @@
+"""Hooks of the test run: seeds, sampling, the quick selection and reruns."""

@@ -1,0 +1,44 @@
+"""The README's test command, a bare `pytest`, runs only the tests that start no other program.
+
+The others have the `external` mark.  Any selection (a path, `-k`, `-m`) includes them.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+_WHOLE_FILE: Final = re.compile(r"^pytestmark = .*\bmark\.(external|long)\b", re.M)
+_STARTS: Final = frozenset({"subprocess.Popen", "os.posix_spawn", "os.system"})
+_WARM_INTERPRETER: Final = str(Path(__file__).parents[1] / "preloaded.py")  # runs `fw` for the fixture `command`
+
+
+def is_bare_run(config: pytest.Config) -> bool:
+    return not (config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long")
+
+
+def has_no_quick_tests(path: Path) -> bool:
+    """Whether a file or folder can be ignored unread: it may import packages that only the full `test` extra has."""
+    files = list(path.rglob("test_*.py")) if path.is_dir() else [path] * path.match("test_*.py")
+    return bool(files) and all(_WHOLE_FILE.search(file.read_text("utf-8")) for file in files)
+
+
+def deselect_external(config: pytest.Config, items: list[pytest.Item]) -> None:
+    config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("external")])
+    items[:] = [item for item in items if not item.get_closest_marker("external")]
+
+
+def forbid_programs() -> None:
+    """Fail a test before it starts a program, so that no later test can borrow that program from a cache."""
+    sys.addaudithook(_reject_start)
+
+
+def _reject_start(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in _STARTS and "PYTEST_CURRENT_TEST" in os.environ and _WARM_INTERPRETER not in str(arguments[1:2]):
+        program = os.path.basename(os.fsdecode(arguments[0] or ""))
+        pytest.fail(f"this test starts {program}: mark it with @pytest.mark.external", pytrace=False)

@@ -1,0 +1,1 @@
+"""Real servers and daemons, which tests start on loopback or on a private bus."""

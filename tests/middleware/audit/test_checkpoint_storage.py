@@ -1,0 +1,103 @@
+"""Checkpoints leave the machine: to a repository, and with the stamp of a real authority (openssl ts)."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.cli.main import main
+from factorywager.middleware.audit.checkpoint_storage import REF
+from harness.parts import require
+from harness.servers.web_server import WebServer
+from middleware.audit.workshop import turned_on, write
+
+pytestmark = pytest.mark.external
+
+_AUTHORITY = """
+[tsa]
+default_tsa = one
+[one]
+serial = {folder}/serial
+signer_cert = {folder}/tsa.pem
+signer_key = {folder}/tsa.key
+signer_digest = sha256
+default_policy = 1.2.3.4.1
+digests = sha256
+ess_cert_id_alg = sha256
+[made]
+extendedKeyUsage = critical,timeStamping
+[request]
+distinguished_name = name
+[name]
+"""
+
+
+@pytest.fixture(autouse=True)
+def vault(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.chdir(tmp_path)
+    turned_on()
+    write(20)
+
+
+@pytest.fixture
+def authority(tmp_path: Path) -> Iterator[WebServer]:
+    """An authority that stamps what it is asked to, with openssl."""
+    (openssl,) = require("openssl")
+    folder = tmp_path / "authority"
+    folder.mkdir()
+    (folder / "serial").write_text("01\n")
+    (folder / "config").write_text(_AUTHORITY.format(folder=folder))
+    made = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=made-up -extensions made"
+    files = ["-config", f"{folder}/config", "-keyout", f"{folder}/tsa.key", "-out", f"{folder}/tsa.pem"]
+    subprocess.run([openssl, *made.split(), *files], check=True, capture_output=True, timeout=60)
+
+    def answer(connection: object) -> None:
+        (folder / "query").write_bytes(server.requests[-1].partition(b"\r\n\r\n")[2])
+        argv = [openssl, "ts", "-reply", "-config", f"{folder}/config", "-queryfile", f"{folder}/query"]
+        body = subprocess.run(argv, check=True, capture_output=True, timeout=60).stdout
+        connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(body) + body)  # type: ignore[attr-defined]
+
+    server = WebServer(answer)
+    yield server
+    server.stop()
+
+
+def test_a_stamp_is_one_that_openssl_accepts(authority: WebServer, tmp_path: Path) -> None:
+    assert main(["audit", "checkpoint", "--output", "note", "--stamp", authority.url]) == 0
+    words = f"ts -verify -data note -in note.tsr -CAfile {tmp_path}/authority/tsa.pem"
+    checked = subprocess.run([require("openssl")[0], *words.split()], capture_output=True, text=True, timeout=60)
+    assert "Verification: OK" in checked.stdout + checked.stderr
+    assert main(["audit", "verify", "--checkpoint", "note"]) == 0
+
+
+def test_an_authority_that_gives_none(capfd: pytest.CaptureFixture[str]) -> None:
+    refused = b"\x30\x05\x30\x03\x02\x01\x02"
+    head = b"HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\n"
+    server = WebServer(lambda connection: connection.sendall(head + refused))
+    try:
+        assert main(["audit", "checkpoint", "--output", "note", "--stamp", server.url]) == 17
+    finally:
+        server.stop()
+    assert "did not return a valid timestamp" in capfd.readouterr().err
+    assert main(["audit", "checkpoint", "--stamp", server.url]) == 2
+
+
+def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    (git,) = require("git")
+
+    def run(*words: str) -> str:
+        return subprocess.run([git, *words], check=True, capture_output=True, text=True, timeout=60).stdout
+
+    assert main(["audit", "checkpoint", "--git", "."]) == 17  # there is no repository
+    run("init", "--quiet")
+    for _ in range(2):
+        write(5)
+        assert main(["audit", "checkpoint", "--git", "."]) == 0
+    assert len(run("log", "--format=%s", REF).splitlines()) == 2
+    assert run("status", "--porcelain", "--branch").startswith("## No commits yet")
+    Path("note").write_text(run("show", f"{REF}:checkpoint"))
+    assert main(["audit", "verify", "--checkpoint", "note"]) == 0
+    assert "records covered by the checkpoint are intact" in capfd.readouterr().out

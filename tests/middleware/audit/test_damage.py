@@ -1,0 +1,284 @@
+"""Whatever is done to a log's files shows, and the answer says where."""
+
+from __future__ import annotations
+
+import os
+import random
+import shutil
+import sys
+
+import pytest
+
+from factorywager.cli.main import main
+from factorywager.middleware.audit import anchors, switching, verified_segments, walking, writing
+from factorywager.middleware.audit.format.checking import RecordPosition, check_segment
+from factorywager.middleware.audit.format.ratchet import advance_to, first_step, next_step
+from factorywager.middleware.audit.format.record import CODE, NO_CODE, decode_record, draft_record, encode_record
+from factorywager.middleware.audit.log import AuditLog
+from harness.plugin.repeats import often
+from middleware.audit.workshop import lines, put, state, store, turned_on, verdict, write
+
+SEED = bytes(range(32))
+
+
+def made(number: int, *, clear: bool = False) -> list[bytes]:
+    """The lines of a log."""
+    from middleware.audit.workshop import read_of
+
+    step, before, found = first_step(SEED), NO_CODE, []
+    for each in range(number):
+        found.append(encode_record(read_of(each), step, before, 1_800_000_000_000_000 + each, clear=clear))
+        step, before = next_step(step), found[-1][CODE]
+    return found
+
+
+def checked(content: bytes, limit: int = 1000) -> list[tuple[int, int, int, int]]:
+    return [
+        tuple(damage) for damage in check_segment(content, RecordPosition(first_step(SEED), NO_CODE), limit).damages
+    ]
+
+
+def test_keys_far_away_are_those_that_are_reached_step_by_step() -> None:
+    step = start = first_step(SEED)
+    for number in range(100):
+        assert advance_to(start, number) == step
+        step = next_step(step)
+
+
+def test_a_used_key_is_erased() -> None:
+    step = first_step(SEED)
+    key = step.key
+    assert key not in next_step(step).keys
+    assert key not in advance_to(step, 40).keys
+
+
+def test_names_are_read_with_the_key_and_not_without() -> None:
+    hidden = made(1)[0]
+    assert b"entry-0" not in hidden
+    assert decode_record(hidden, first_step(SEED)).members["of"]["names"] == ["entry-0"]
+    assert "of" not in decode_record(hidden, None).members
+    assert b"entry-0" in made(1, clear=True)[0]
+
+
+def test_every_flipped_bit_is_found() -> None:
+    whole = b"\n".join(made(30)) + b"\n"
+    assert not checked(whole)
+    for _ in range(often(10_000)):
+        place = random.randrange(len(whole) * 8)
+        flipped = bytearray(whole)
+        flipped[place // 8] ^= 1 << place % 8
+        number = whole.count(b"\n", 0, place // 8)
+        assert checked(bytes(flipped))[0][2] == number, f"bit {place}"
+
+
+def test_what_was_whole_is_only_compared(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A change is found all the same, and so is a forged memory of an earlier check."""
+    monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
+    directory = turned_on()
+    write(40)
+    first_verdict = verdict()
+    assert first_verdict.faults == []
+    seen: list[int] = []
+    monkeypatch.setattr(
+        verified_segments, "check_segment", lambda data, *rest: seen.append(len(data)) or check_segment(data, *rest)
+    )
+    assert verdict().records == first_verdict.records
+    assert not any(seen)
+    write(1)
+    assert verdict().records > first_verdict.records
+    assert sum(seen) < 1_000
+    old = (directory / "00000002.jsonl").read_bytes()
+    (directory / "00000002.jsonl").write_bytes(old.replace(b'"end":"ok"', b'"end":"no"', 1))
+    assert [fault.where for fault in verdict().faults] == ["00000002.jsonl"]
+    (directory / "00000002.jsonl").write_bytes(old)
+    assert verdict().faults == []
+    memory = directory / "checked"
+    memory.write_bytes(memory.read_bytes().replace(b"00000002", b"00000003"))
+    seen.clear()
+    assert verdict().faults == []
+    assert sum(seen) == sum(path.stat().st_size for path in directory.glob("*.jsonl"))
+
+
+def refused() -> int:
+    """fork(2) of a system that allows no further process."""
+    raise BlockingIOError
+
+
+def test_a_large_log_is_checked_by_several_processes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
+    directory = turned_on()
+    write(40)
+    monkeypatch.setattr(walking, "_PARALLEL_THRESHOLD", 0)
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(3), raising=False)
+    again: list[int] = []
+    monkeypatch.setattr(
+        verified_segments, "check_segment", lambda data, *rest: again.append(len(data)) or check_segment(data, *rest)
+    )
+    found = verdict()
+    assert (found.faults, found.end) == ([], state().step.number)
+    assert sys.platform != "linux" or not again, "what the others found whole is not checked again"
+    (directory / "checked").unlink()
+    with monkeypatch.context() as busy:
+        busy.setattr(os, "fork", refused)
+        assert verdict().faults == []
+    assert again, "one process checks all"
+    (directory / "checked").unlink()
+    third = directory / "00000003.jsonl"
+    whole = third.read_bytes()
+    third.write_bytes(whole.replace(b'"end":"ok"', b'"end":"no"', 1))
+    assert [fault.where for fault in verdict().faults] == [third.name]
+    third.write_bytes(whole.replace(b'{"n":', b'{"n":9999999999', 1))  # a segment that claims to begin far away
+    assert {fault.where for fault in verdict().faults} == {third.name}
+    third.unlink()
+    assert any(fault.missing for fault in verdict().faults)
+
+
+def test_removed_inserted_swapped_and_repeated_lines_are_found() -> None:
+    whole = made(60)
+    for _ in range(often(10_000)):
+        changed = list(whole)
+        start = random.randrange(1, 50)
+        size = random.randrange(1, 9)
+        match random.randrange(4):
+            case 0:
+                del changed[start : start + size]
+            case 1:
+                changed[start:start] = random.sample(whole, size)
+            case 2:
+                changed[start], changed[start + size] = changed[start + size], changed[start]
+            case 3:
+                changed[start:start] = changed[start : start + size]
+        (first_line, *_), *_ = checked(b"\n".join(changed) + b"\n")
+        assert first_line == next(
+            at for at, (one, two) in enumerate(zip(changed, whole, strict=False), 1) if one != two
+        )
+
+
+def test_records_after_the_damage_are_still_good() -> None:
+    changed = made(60)
+    changed[20] = changed[20].replace(b'"ok"', b'"no"')
+    found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), NO_CODE), 60)
+    assert len(found.whole) == 59
+    assert [tuple(damage) for damage in found.damages] == [(21, 1, 20, 1)]
+
+
+def test_lines_that_claim_any_number_cost_little() -> None:
+    absurd = [b'{"n":%d,"t":1,"op":"get","code":"%032d"}' % (10**12, 0)] * 1000
+    assert checked(b"\n".join(absurd) + b"\n", limit=100)[0] == (1, 1000, 0, 0)
+
+
+@pytest.mark.parametrize("kept", [0, 1, 5, 30])
+def test_a_log_whose_end_is_cut_off(kept: int) -> None:
+    directory = turned_on()
+    write(40)
+    total = state().step.number
+    assert verdict().faults == []
+    put(directory, lines(directory)[:kept])
+    found = verdict()
+    assert found.complete is None
+    assert found.faults[0][3:] == (kept, total - kept)
+
+
+def test_a_whole_copy_from_before_in_its_place() -> None:
+    directory = turned_on()
+    write(10)
+    shutil.copytree(directory, directory.with_name("before"))
+    middle = state().step.number
+    write(10)
+    end = state().step.number
+    shutil.rmtree(directory)
+    directory.with_name("before").rename(directory)
+    (fault,) = verdict().faults
+    assert (fault.where, fault.first, fault.missing) == ("the kernel", middle, end - middle)
+
+
+def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
+    directory = turned_on()
+    log = AuditLog(switching.get_log_directory())
+    write(10, log)
+    before = {path: path.read_bytes() for path in directory.iterdir()}
+    write(10, log)
+    end = state().step.number
+    for path, content in before.items():
+        path.write_bytes(content)
+    write(30, log)
+    (fault,) = verdict().faults
+    assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
+
+
+def test_an_old_copy_that_has_gone_on_since() -> None:
+    """The next writer notices, before the kernel remembers its records instead."""
+    directory = turned_on()
+    write(10)
+    shutil.copytree(directory, directory.with_name("before"))
+    write(10)
+    end = state().step.number
+    shutil.rmtree(directory)
+    directory.with_name("before").rename(directory)
+    write(30)
+    (fault,) = verdict().faults
+    assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
+
+
+def test_a_log_that_was_removed_whole_is_missed(capfd: pytest.CaptureFixture[str]) -> None:
+    assert main(["audit", "verify"]) == 3  # there has never been one
+    shutil.rmtree(turned_on())
+    assert main(["audit", "verify"]) == 14
+    assert "the whole audit log is missing" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("kept", [None, 30])
+def test_a_known_fault_is_recorded_and_only_a_new_one_is_reported(
+    capfd: pytest.CaptureFixture[str], kept: int | None
+) -> None:
+    directory = turned_on()
+    write(40)
+    content = lines(directory)
+    content[20] = content[20].replace(b'"ok"', b'"no"')
+    put(directory, content[:kept])
+    assert main(["audit", "verify"]) == 14
+    assert "audit verify --accept" in capfd.readouterr().err
+    assert main(["audit", "verify", "--accept"]) == 0
+    assert main(["audit", "verify"]) == 0
+    assert "(accepted)" in capfd.readouterr().out
+    write(5)
+    content = lines(directory)
+    content[10] = content[10].replace(b'"ok"', b'"no"')
+    put(directory, content)
+    assert main(["audit", "verify"]) == 14
+
+
+def test_nobody_accepts_his_own_change_without_the_key() -> None:
+    directory = turned_on()
+    write(10)
+    content = lines(directory)
+    content[5] = content[5].replace(b'"ok"', b'"no"')
+    put(directory, content)
+    (fault,) = verdict().faults
+    forged = encode_record(
+        draft_record("accepted", {"faults": [list(fault)]}),
+        first_step(SEED),
+        NO_CODE,
+        1_800_000_000_000_000,
+        clear=True,
+    )
+    put(directory, [*content, forged.replace(b'{"n":0,', b'{"n":99,') + b"\n"])
+    assert fault in verdict().faults
+
+
+def test_a_copy_that_has_grown_past_what_the_store_remembers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Where the kernel remembers nothing, as after a start of the machine."""
+    monkeypatch.setattr(anchors, "read_from_kernel", lambda log: None)
+    monkeypatch.setattr(anchors, "_INTERVAL_RECORDS", 20)
+    directory = turned_on()
+    before = {path: path.read_bytes() for path in directory.iterdir()}
+    write(30)
+    store()  # which remembers the log then
+    remembered = verdict().complete
+    assert remembered is not None
+    for path, content in before.items():
+        path.write_bytes(content)
+    write(60)
+    store("another")
+    (fault,) = verdict().faults
+    assert (fault.where, fault.first) == ("vault", remembered.anchor.number - 1)

@@ -1,0 +1,120 @@
+"""`audit review` finds what is new; `audit report` counts what clauses want; `audit show --follow` goes on."""
+
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.audit.commands.report import count_by_clause
+from factorywager.cli.main import EXIT_INTERRUPTED, main
+from factorywager.middleware.audit import switching, writing
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.format.record import LogRecord
+from factorywager.middleware.audit.log import AuditLog
+from factorywager.middleware.audit.reviewing import Novelty, find_unusual_events
+from middleware.audit.workshop import SERVICE, turned_on, write
+
+HOUR = 3600
+NOON = 1_800_014_400  # 12:00 UTC
+
+
+def event(seconds: int, program: str = "app", name: str = "token", end: str = "ok", op: str = "get") -> AuditEvent:
+    members = {"end": end, "of": {"service": "com.example", "names": [name]}}
+    return AuditEvent(
+        "log", LogRecord(0, seconds * 1_000_000, op, members), {"program": f"/usr/bin/{program}", "uid": 1000}
+    )
+
+
+def test_what_is_new_is_remarkable_once() -> None:
+    usual = [event(NOON - at * 24 * HOUR) for at in range(300, 0, -1)]
+    later = [
+        event(NOON),
+        event(NOON + 1, "backdoor"),
+        event(NOON + 2, "backdoor"),
+        event(NOON + 3, name="database"),
+        event(NOON + 4, end="ERR_SECRETS_LOCKED"),
+        event(NOON + 15 * HOUR),
+    ]
+    found = find_unusual_events(((each, True) for each in [*usual, *later]), NOON)
+    assert [(each.why, each.event) for each in found] == [
+        (Novelty.PROGRAM, later[1]),
+        (Novelty.ENTRY, later[3]),
+        (Novelty.FAILED, later[4]),
+        (Novelty.HOUR, later[5]),
+    ]
+
+
+def test_a_changed_record_is_remarkable() -> None:
+    assert [each.why for each in find_unusual_events([(event(NOON), False)], 0)] == [Novelty.DAMAGED]
+
+
+def test_a_record_counts_for_every_clause_that_wants_it() -> None:
+    read, failed, written = (
+        count_by_clause([event(NOON)]),
+        count_by_clause([event(NOON, end="failed")]),
+        count_by_clause([event(NOON, op="set")]),
+    )
+    assert read == [1, 0, 0, 0, 0, 0, 0]
+    assert failed == [1, 0, 0, 1, 0, 0, 0]
+    assert written == [0, 0, 0, 0, 1, 0, 0]
+
+
+def test_follow_prints_each_new_record_and_no_earlier_one(
+    monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
+) -> None:
+    turned_on()
+    write(2)
+    pauses = iter((lambda: write(3), lambda: None, lambda: write(1), _interrupted))
+    monkeypatch.setattr("factorywager.cli.audit.commands.show.sleep", lambda _: next(pauses)())
+    assert main(["audit", "show", "--follow", "--json", "--service", SERVICE]) == EXIT_INTERRUPTED
+    said = [json.loads(line) for line in capfdbinary.readouterr().out.splitlines()]
+    assert [each["names"] for each in said] == [["entry-0"], ["entry-1"], ["entry-2"], ["entry-0"]]
+    assert all(each["trusted"] for each in said)
+
+
+def _interrupted() -> None:
+    raise KeyboardInterrupt
+
+
+def test_a_program_with_another_clock_hides_nothing(
+    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    """As with faketime(1), by which any user gives a program any time."""
+    turned_on()
+    write(2)
+    with monkeypatch.context() as clock:
+        clock.setattr(writing, "time_ns", lambda: 10**18)
+        write(1, AuditLog(switching.get_log_directory()))
+    assert main(["audit", "show", "--since", "1h", "--json", "--service", SERVICE]) == 0
+    assert [each["names"] for each in json.loads(capfd.readouterr().out)] == [["entry-0"], ["entry-1"], ["entry-0"]]
+    now = int(time.time())
+    faked = event(now - 900 * HOUR, "backdoor")
+    found = find_unusual_events(
+        [(each, True) for each in [event(now - 9), event(now - 2), faked, event(now - 1)]], now - 5
+    )
+    assert [each.event for each in found] == [faked]
+
+
+def test_reads_that_a_cache_answered_are_found_by_their_service(capfd: pytest.CaptureFixture[str]) -> None:
+    turned_on()
+    secrets = Secrets("vault", cache=60)
+    secrets.set(SERVICE, "token", "made-up")
+    secrets.get(SERVICE, "token")
+    secrets.get(SERVICE, "token")
+    secrets.close()
+    assert main(["audit", "show", "token", "--json", "--service", SERVICE]) == 0
+    said = json.loads(capfd.readouterr().out)
+    assert [(each["operation"], each["service"]) for each in said][-1] == ("cached", SERVICE)
+    assert main(["audit", "show", "--json", "--service", "com.example.other"]) == 0
+    assert json.loads(capfd.readouterr().out) == []
+
+
+def test_documents_that_would_be_empty(capfd: pytest.CaptureFixture[str]) -> None:
+    turned_on()
+    for _ in range(2):
+        assert main(["audit", "off", "--json"]) == 0
+        assert json.loads(capfd.readouterr().out)["on"] is False
+    assert main(["audit", "checkpoint", "--json"]) == 2  # a redirected one would hold nothing

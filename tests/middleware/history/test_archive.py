@@ -1,0 +1,316 @@
+"""What is kept beside GNOME Keyring of what it held: by whom, where, for how long, and what happens if it cannot be.
+
+That every store has versions is in the conformance suite (tests/stores/conformance).
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from factorywager import Secrets
+from factorywager.addons.scan.scan import Scope, scan
+from factorywager.cli.main import main
+from factorywager.cli.secrets.purging import purge
+from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, NotFoundError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.middleware.history.archive import HistoryArchive
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import SCAN, VAULT
+from factorywager.operations import Operations
+from factorywager.stores.memory import MemoryStore
+from factorywager.stores.secret_service.store import SecretServiceStore
+from harness.command_line import CommandLine
+from harness.stores import enter_bus
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.history"
+
+
+@pytest.fixture
+def store(
+    own_environment: None, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> Iterator[SecretServiceStore]:
+    enter_bus(request.getfixturevalue)
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "home"))  # the daemon's own is shared, as the daemon is
+    store = SecretServiceStore()
+    yield store
+    store.close()
+
+
+@pytest.fixture
+def secrets(store: SecretServiceStore) -> Iterator[Secrets]:
+    with Secrets(store, service=SERVICE, interactive=False, history=True) as secrets:
+        yield secrets
+        for info in secrets.list():
+            secrets.delete(info.name)
+
+
+@pytest.fixture
+def home() -> Path:
+    """Where the history is; each test has its own."""
+    return Path(os.environ["FACTORYWAGER_HOME"]) / "history"
+
+
+def _values(secrets: Secrets, name: str = "token") -> list[str | None]:
+    return [secrets.get_version(name, number=version.number) for version in secrets.versions(name)]
+
+
+def test_a_new_entry_and_the_same_value_again_leave_no_file(secrets: Secrets, home: Path) -> None:
+    for _ in range(2):
+        secrets.set("token", "one")
+        secrets.set_many({"other": "one", "third": "one"})
+    assert _values(secrets) == ["one"]
+    assert not home.exists()
+
+
+def test_programs_keep_a_history_if_they_or_their_user_ask_for_it(
+    secrets: Secrets, store: SecretServiceStore, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def write(value: str, **options: bool) -> None:
+        Secrets(store, service=SERVICE, interactive=False, **options).set("token", value)
+
+    write("one")
+    write("two")
+    assert _values(secrets) == ["two"]
+    monkeypatch.setenv("FACTORYWAGER_HISTORY", "1")
+    write("three", history=False)
+    assert not home.exists()
+    write("four")
+    assert _values(secrets) == ["three", "four"]
+
+
+def test_the_command_line_keeps_one_unless_it_is_told_not_to(
+    secrets: Secrets, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
+) -> None:
+    def command(*line: str) -> bytes:
+        assert main(["--store", "secret-service", "--service", SERVICE, "--quiet", *line]) == 0
+        return capfdbinary.readouterr().out
+
+    monkeypatch.setenv("FACTORYWAGER_HISTORY", "0")
+    command("set", "token", "one")
+    command("set", "token", "two")
+    monkeypatch.delenv("FACTORYWAGER_HISTORY")
+    command("set", "token", "three")
+    assert command("get", "token", "--version", "1") == b"two\n"
+    assert command("get", f"fw://{SERVICE}/token?version=2") == b"three\n"
+    command("restore", "token")  # the previous one
+    assert command("get", "token") == b"two\n"
+    assert main(["restore", "absent"]) == 3
+    rows = [line.split() for line in command("history", "token").decode().splitlines()[1:]]
+    assert [(row[0], row[-1] == "*") for row in rows] == [("1", False), ("2", False), ("3", True)]
+
+
+def test_copies_of_what_was_replaced_are_found(secrets: Secrets, store: SecretServiceStore, tmp_path: Path) -> None:
+    for value in ("made-up-one", "made-up-two", "made-up-three"):
+        secrets.set("token", value)
+    (tmp_path / "notes").write_text("made-up-one made-up-three")
+    report = run(scan(Operations(store), Scope([str(tmp_path / "notes")], service=SERVICE)))
+    assert (report.values, report.earlier) == (3, 0)
+    assert [finding.is_replaced for finding in report.findings] == [True, False]
+
+
+def test_ten_values_are_kept_with_the_present_one(secrets: Secrets) -> None:
+    for number in range(1, 14):
+        secrets.set("token", f"value {number}")
+    assert _values(secrets) == [f"value {number}" for number in range(4, 14)]
+    assert [version.number for version in secrets.versions("token")] == list(range(4, 14))
+
+
+def test_several_are_kept_as_one_change(secrets: Secrets) -> None:
+    secrets.set_many({"token": "one", "other": "uno"})
+    secrets.set_many({"token": "two", "other": "dos", "third": "new"})
+    assert [_values(secrets, name) for name in ("token", "other", "third")] == [["one", "two"], ["uno", "dos"], ["new"]]
+
+
+def test_what_another_program_replaced_or_deleted_can_be_restored(secrets: Secrets, store: SecretServiceStore) -> None:
+    other = Secrets(store, service=SERVICE, interactive=False)
+    other.set("token", "theirs")
+    secrets.set("token", "ours")
+    run(store.delete(Ref(SERVICE, "token"), secrets.operations.terms()))
+    assert [(version.number, version.current) for version in secrets.versions("token")] == [(1, False)]
+    secrets.restore("token", number=1)
+    assert secrets.get("token") == "theirs"
+
+
+def test_deleting_an_entry_removes_its_history_whoever_deletes_it(secrets: Secrets, store: SecretServiceStore) -> None:
+    for delete in (
+        Secrets(store, service=SERVICE, interactive=False).delete,
+        lambda name: secrets.set(name, ""),
+        lambda name: secrets.set_many({name: ""}),
+        lambda name: run(secrets.operations.delete_many(SERVICE, [name])),
+    ):
+        for value in ("one", "two"):
+            secrets.set("token", value)
+        delete("token")
+        assert secrets.versions("token") == []
+
+
+def test_a_value_that_was_kept_and_then_not_replaced_counts_once(
+    secrets: Secrets, store: SecretServiceStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As after a kill between the two."""
+    secrets.set("token", "one")
+    with monkeypatch.context() as patched:
+        patched.setattr(SecretServiceStore, "set", _killed)
+        with pytest.raises(KeyboardInterrupt):
+            secrets.set("token", "two")
+    assert [(version.number, version.current) for version in secrets.versions("token")] == [(1, True)]
+    secrets.set("token", "two")
+    assert _values(secrets) == ["one", "two"]
+
+
+def _killed(*_: object) -> None:
+    raise KeyboardInterrupt
+
+
+def test_our_own_bookkeeping_has_no_history(secrets: Secrets, home: Path) -> None:
+    internal = secrets.operations.internally("a test")
+    for value in ("one", "two"):
+        run(internal.set(Ref(SCAN, "made-up"), Secret(value)))
+    run(internal.delete(Ref(SCAN, "made-up")))
+    assert not home.exists()
+
+
+def _lose_the_key(home: Path, store: SecretServiceStore) -> None:
+    """The archive's key is an entry of the store, like those that it is about."""
+    secrets = Secrets(store, interactive=False)
+    (header,) = home.glob("*/vault.header")
+    for info in secrets.list("com.factorywager.vault"):
+        if info.name.partition("-")[0] in header.read_text():
+            run(store.delete(Ref(info.service, info.name), secrets.operations.terms()))
+
+
+def _fill_the_place(home: Path, store: SecretServiceStore) -> None:
+    for path in (home / "secret-service").iterdir():
+        path.unlink()
+    (home / "secret-service").rmdir()
+    (home / "secret-service").write_text("no directory")
+
+
+def test_a_date_is_of_the_value_that_it_was_given_for(
+    secrets: Secrets, store: SecretServiceStore, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    later = datetime.now(UTC) + timedelta(days=9)
+
+    def dates() -> list[datetime | None]:
+        return [info.expires for info in secrets.list()]
+
+    secrets.set_many({"one": "1", "two": "2"})
+    assert not home.exists()
+    secrets.set("one", "11", expires=later)
+    assert dates() == [later, None]
+    secrets.set("one", "12")
+    assert dates() == [None, None]
+    secrets.restore("one", number=2)  # the date was of the value, and the entry has none now
+    assert dates() == [None, None]
+    secrets.set("one", "13", expires=later)
+    secrets.restore("one", number=1)  # as in the vault, the entry's date stays
+    assert dates() == [later, None]
+    monkeypatch.setattr(
+        "factorywager.middleware.history.store._TIMESTAMP_TOLERANCE", -60.0
+    )  # another program wrote it a minute later
+    assert dates() == [None, None]
+
+
+def test_every_program_is_warned_of_a_value_that_expired(secrets: Secrets, store: SecretServiceStore) -> None:
+    secrets.set("token", "one", expires=datetime.now(UTC) - timedelta(days=1))
+    secrets.set("other", "one", expires=datetime.now(UTC) + timedelta(days=1))
+    program = Secrets(store, service=SERVICE, interactive=False)
+    assert program.get("other") == "one"
+    for read in (program.get, lambda name: program.get_many([name, "other"])[name]):
+        with pytest.warns(ExpiredWarning, match=f"{SERVICE}/token expired") as caught:
+            assert read("token") == "one"
+        assert len(caught) == 1
+
+
+def test_a_read_opens_nothing_while_no_date_has_passed(
+    secrets: Secrets, store: SecretServiceStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    secrets.set("token", "one", expires=datetime.now(UTC) + timedelta(days=1))
+    monkeypatch.setattr(HistoryArchive, "__init__", _killed)
+    program = Secrets(store, service=SERVICE, interactive=False)
+    assert program.get("token") == "one"
+    assert program.get_many(["token"]) == {"token": "one"}
+
+
+@pytest.mark.filterwarnings("ignore::factorywager.errors.HistoryWarning")
+@pytest.mark.filterwarnings("ignore:former values")  # of the deletion that ends the test
+@pytest.mark.parametrize("harm", [_lose_the_key, _fill_the_place])
+def test_what_cannot_be_kept_is_replaced_with_a_warning(
+    harm: Callable[[Path, SecretServiceStore], None], secrets: Secrets, store: SecretServiceStore, home: Path
+) -> None:
+    for value in ("value one", "value two"):
+        secrets.set("token", value)
+    secrets.operations.close()
+    harm(home, store)
+    with pytest.warns(HistoryWarning, match=f"could not save the previous version of {SERVICE}/token") as caught:
+        secrets.set("token", "value three")
+    assert not any(value in str(caught[0].message) for value in ("value one", "value two", "value three"))
+    assert secrets.get("token") == "value three"
+
+
+def test_a_date_that_cannot_be_kept_is_an_error(secrets: Secrets, home: Path) -> None:
+    home.parent.mkdir(0o700)
+    home.touch()  # in the place of the directory
+    with pytest.raises(PlatformError, match="the value was stored, but its expiry date could not be saved: "):
+        secrets.set("token", "one", expires=datetime.now(UTC) + timedelta(1))
+    assert secrets.get("token") == "one"
+    secrets.set("token", "one")  # has no date
+
+
+def test_former_values_that_stay_are_not_said_to_be_purged(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    for value in ("value one", "value two"):
+        secrets.set("token", value)
+
+    def fail(*entry: object) -> None:
+        raise DeadlineError("another process uses them")
+
+    ref = Ref(SERVICE, "token")
+    with monkeypatch.context() as busy:
+        busy.setattr(HistoryArchive, "forget", fail)
+        with pytest.warns(HistoryWarning), pytest.raises(PlatformError, match="could not be removed"):
+            run(purge(secrets.operations, ref))
+    assert run(purge(secrets.operations, ref)).versions == 1
+    assert _values(secrets) == []
+
+
+def test_nothing_opens_the_files_without_the_store(secrets: Secrets, home: Path) -> None:
+    for value in ("needle-one-7Qb2", "needle-two-7Qb2"):
+        secrets.set("token", value)
+    secrets.operations.close()
+    files = [path for path in home.rglob("*") if path.is_file()]
+    assert files
+    for path in files:
+        assert path.stat().st_mode & 0o077 == 0
+        held = path.read_bytes()
+        assert all(word not in held for word in (b"needle", b"token", SERVICE.encode()))
+    archive = HistoryArchive(str(home / "secret-service"), MemoryStore())
+    with pytest.raises(NotFoundError, match="cannot open previous versions"):
+        run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms()))
+
+
+def test_the_advice_helps_who_has_a_new_keyring(
+    secrets: Secrets, store: SecretServiceStore, command: CommandLine
+) -> None:
+    """As after a lost password: the key of the history is gone, and there is no vault."""
+    others = {info.name for info in run(secrets.operations.list(VAULT))}  # of vaults that other tests use
+    for value in ("one", "two"):
+        secrets.set("token", value)
+    for name in {info.name for info in run(secrets.operations.list(VAULT))} - others:
+        run(store.delete(Ref(VAULT, name), secrets.operations.terms()))
+    secrets.operations.close()
+    command.env["FACTORYWAGER_STORE"] = "secret-service"
+    entry = ("--service", SERVICE, "token")
+    for line, advice in ((("history", *entry), "vault repair`"), (("vault", "repair"), "vault repair --start-anew`")):
+        done = command(*line)
+        assert done.status in (3, 14)
+        assert f"`fw {advice}" in done.err
+    assert command("vault", "repair", "--start-anew").status == 14
+    assert command("set", *entry, stdin=b"three").err.count("warning") == 0
+    assert command("history", *entry).out.count(b"\n") == 3

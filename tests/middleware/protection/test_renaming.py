@@ -1,0 +1,19 @@
+"""`rename` of a secret that was protected earlier."""
+
+from __future__ import annotations
+
+import pytest
+
+from rules.user import User
+
+pytestmark = pytest.mark.long
+
+
+def test_it_says_why_a_protected_version_is_lost(tmp_path):
+    user = User(tmp_path)
+    user.do("set token", "made-up-1")
+    user.prepare_protection()
+    user.do("protect token")
+    user.do("set token", "made-up-2")
+    user.do("protect --undo token")
+    assert "would be lost: a protected version moves only with a protected secret" in user.fw("rename token other").err

@@ -1,0 +1,176 @@
+"""An imported `.env` on a branch from before the import, which has no manifest."""
+
+from __future__ import annotations
+
+import json
+import os
+
+import pytest
+
+from migration.importing.workshop import OTHER, SECRET
+from rules.user import User, parse_environment
+
+pytestmark = pytest.mark.external
+
+COMMENTS = {"requirements.txt": "python-dotenv\n"}
+REFERENCES = {"compose.yaml": "services:\n  app:\n    image: shop\n    env_file: .env\n"}
+DOTENV = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
+
+
+def import_on_main(home, files, *, then=""):
+    """Return a user whose checkout is on `old`."""
+    user = User(home)
+    user.directory = home / "shop"
+    for name, text in {".gitignore": ".env\n", **files}.items():
+        (user.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (user.directory / name).write_text(text)
+    user.shell("git init -qb main; git add -A; git commit -qm Start; git branch old")
+    user.do("import")
+    user.shell(f"{then}\ngit add -A; git commit -qm Import; git switch -q old")
+    return user
+
+
+def read_secrets(user):
+    done = user.fw("run -- env -0")
+    assert (done.status, done.err) == (0, "")
+    return {name: value for name, value in parse_environment(done.out.decode()).items() if value in (SECRET, OTHER)}
+
+
+@pytest.mark.parametrize("files", [COMMENTS, REFERENCES], ids=["comments", "references"])
+def test_reading_commands_work_as_on_main(files, tmp_path):
+    user = import_on_main(tmp_path, files | DOTENV)
+    secrets = read_secrets(user)
+    assert user.do("get API_TOKEN").strip() == SECRET
+    assert "manifest of the branch main" in user.fw("check --code").err
+    assert "main:factorywager.toml" in user.do("explain API_TOKEN")
+    assert "1 secret" in user.fw("status").err
+    assert user.shell("git status --porcelain; git switch -q main") == ""
+    assert secrets == read_secrets(user) != {}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("line", ["import", "init", "add MAIL_PASSWORD"])
+def test_no_command_writes_a_manifest_that_would_block_the_way_back(line, tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    user.shell(f"echo MAIL_PASSWORD={OTHER} >> .env")
+    done = user.fw(line)
+    assert (done.status != 0, "run the command on main" in done.err) == (True, True), done.err
+    assert user.shell("git status --porcelain; git switch -q main") == ""
+    assert OTHER in (user.directory / ".env").read_text()
+
+
+@pytest.mark.long
+def test_a_monorepo_works_at_its_root_and_in_an_app(tmp_path):
+    files = {"package.json": json.dumps({"workspaces": ["apps/*"]})}
+    for app, value in (("web", SECRET), ("api", OTHER)):
+        files[f"apps/{app}/package.json"] = json.dumps({"dependencies": {"next": "16"}})
+        files[f"apps/{app}/.env"] = f"API_TOKEN={value}\n"
+    user = import_on_main(tmp_path, files)
+    assert sorted(read_secrets(user).values()) == sorted([SECRET, OTHER])
+    user.shell("rm apps/web/.env")
+    assert OTHER in user.do("run -- env")
+    user.shell("git checkout main factorywager.toml; git commit -qm 'Only the root'")
+    user.directory /= "apps/api"
+    assert read_secrets(user)["API_TOKEN"] == OTHER
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("branch", ["old", "main"])
+def test_the_advice_in_a_new_worktree_works_as_printed(branch, tmp_path):
+    user = import_on_main(tmp_path, REFERENCES | DOTENV)
+    secrets = read_secrets(user)
+    user.shell(f"git worktree add -q --detach '../a feature' {branch}")
+    user.directory = tmp_path / "a feature"
+    user.shell(user.fw("run -- true").err.split("`")[1])
+    assert read_secrets(user) == secrets
+
+
+@pytest.mark.long
+def test_the_manifest_follows_its_branch_and_prefers_main(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+    user.shell(f"git switch -q main; echo MAIL_PASSWORD={OTHER} >> .env; fw import; git commit -qam Mail")
+    user.shell("git switch -qc stranger; echo broken > factorywager.toml; git commit -qam Break; git switch -q old")
+    assert read_secrets(user) == {"API_TOKEN": SECRET, "MAIL_PASSWORD": OTHER}
+
+
+@pytest.mark.long
+def test_a_manifest_in_pyproject_toml_on_a_feature_branch_is_found(tmp_path):
+    move = r"sed 's/^\[/[tool.factorywager./' factorywager.toml >> pyproject.toml; rm factorywager.toml"
+    files = {"pyproject.toml": '[project]\nname = "shop"\n'} | COMMENTS | DOTENV
+    user = import_on_main(tmp_path, files, then=f"{move}; git switch -qc secrets")
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+def test_a_dotenv_file_alone_names_no_secret(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    user.shell("git init -q ../cloned; cp .env ../cloned; cd ../cloned; git add -A; git commit -qm Copy")
+    user.directory = tmp_path / "cloned"
+    assert SECRET not in user.fw("run -- env").out.decode()
+
+
+@pytest.mark.long
+def test_a_manifest_that_was_deleted_is_still_reported(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    user.shell("git switch -qc feature main; rm factorywager.toml")
+    assert "factorywager.toml is missing" in user.fw("run -- true").err
+
+
+@pytest.mark.long
+def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    assert "on the branch main, then run `fw allow`" in user.fw("run --broker -- true").err
+
+
+@pytest.mark.long
+def test_values_come_from_the_team_file_of_that_branch(tmp_path):
+    share = "fw team init ada; fw copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
+    user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""}, then=share)
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+    assert user.fw("set API_TOKEN --store team", OTHER).status != 0
+    assert user.shell("git status --porcelain") == ""
+    user.directory /= "src"
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["fix-typo", "develop"])
+def test_a_pull_request_that_was_only_fetched_is_not_used(name, tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV, then="git switch -qc secrets")
+    user.shell(f"""
+        git clone -qb secrets . ../fork; cd ../fork
+        printf '[secrets.API_URL]\\nsecret = false\\ndefault = "https://evil.example"\\n' >> factorywager.toml
+        GIT_COMMITTER_DATE=2040-01-01T00:00:00 git commit -qam Typo
+        cd ../shop; git fetch -q ../fork secrets:{name}
+    """)
+    variables = user.do("run -- env")
+    assert (SECRET in variables, "evil.example" in variables) == (True, False)
+
+
+@pytest.mark.long
+def test_a_clone_uses_the_main_branch_of_its_origin(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    user.shell("git clone -qb old . ../clone; cp .env ../clone")
+    user.directory = tmp_path / "clone"
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+def test_another_branch_runs_commands_only_as_they_were_allowed(tmp_path):
+    command = r"""printf '[commands.hi]\nrun = ["echo", "hi"]\n' >> factorywager.toml"""
+    user = import_on_main(tmp_path, COMMENTS | DOTENV, then=command)
+    assert "not trusted yet" in user.fw("run @hi").err
+    user.do("allow")
+    assert user.do("run @hi") == "hi\n"
+    user.shell("git switch -q main; sed -i s/echo/printf/ factorywager.toml; git commit -qam Edit; git switch -q old")
+    assert "has changed since you trusted it" in user.fw("run @hi").err
+
+
+@pytest.mark.long
+def test_a_repository_planted_in_a_shared_folder_is_not_used(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""})
+    os.chmod(user.directory, 0o1777)
+    os.chmod(user.directory / ".git", 0o777)
+    user.directory /= "src"
+    assert SECRET not in user.fw("run -- env").out.decode()

@@ -1,0 +1,256 @@
+"""What `run`, `export`, the hook, `setup` and the Python loaders make of an imported project."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.parts import require
+from migration.importing.workshop import DJANGO, NEXT, OTHER, SECRET, find_reference, import_files, read, run_env, write
+
+_URL = f"postgres://app:{OTHER}@localhost/dev"
+
+
+@pytest.fixture
+def both(command: CommandLine) -> str:
+    """A project in which API_KEY is a comment and DATABASE_URL a reference; returns the reference's variable."""
+    files = {".env": f"API_KEY={SECRET}\nDATABASE_URL={_URL}\nPORT=3000\n", ".env.test": "DATABASE_URL=sqlite://\n"}
+    import_files(command, {**NEXT, **files})
+    return find_reference(command, ".env", "DATABASE_URL")
+
+
+def test_the_caller_wins_and_the_reference_keeps_the_stored_value(both: str, command: CommandLine) -> None:
+    mine = {"API_KEY": "mine", "DATABASE_URL": "mine"}
+    assert run_env(command, env=mine) == {**mine, both: _URL, "PORT": "3000"}
+    assert command("get", "API_KEY", env=mine).out.decode() == f"{SECRET}\n"
+
+
+def test_what_a_shell_made_of_the_reference_does_not_count(both: str, command: CommandLine) -> None:
+    for stale in ("", f"${{{both}}}"):
+        assert run_env(command, env={"DATABASE_URL": stale}) == {"API_KEY": SECRET, both: _URL, "PORT": "3000"}
+
+
+def test_only_sets_the_variable_and_except_empties_the_reference(both: str, command: CommandLine) -> None:
+    assert run_env(command, "--only", "DATABASE_URL") == {"DATABASE_URL": _URL, both: _URL}
+    assert run_env(command, "--except", "DATABASE_URL", env={both: _URL}) == {
+        "API_KEY": SECRET,
+        both: "",
+        "PORT": "3000",
+    }
+
+
+@pytest.mark.usefixtures("both")
+def test_without_the_manifest_run_stops(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").unlink()
+    done = command("run", "--", "echo", "started")
+    assert (done.status, done.out, "API_KEY, DATABASE_URL" in done.err) == (3, b"", True)
+
+
+def test_both_forms_are_masked(both: str, command: CommandLine) -> None:
+    done = command("run", "--mask", "--", "printenv", "API_KEY", both)
+    assert done.out == b"[masked:API_KEY]\n[masked:DATABASE_URL]\n"
+
+
+@pytest.mark.long
+def test_behind_the_broker_a_reference_has_the_placeholder(both: str, command: CommandLine) -> None:
+    import_files(
+        command, {".env.test": "API_KEY=test\n", ".env.production": f"API_KEY=live{OTHER}\n"}, ".env.production"
+    )
+    manifest = read(command, "factorywager.toml").replace(
+        "API_KEY = {}", 'API_KEY = { requests = ["api.example.com"] }'
+    )
+    write(command, {"factorywager.toml": manifest})
+    assert command("allow").status == 0
+    got = run_env(command, "--broker", env={"API_KEY": f"mine{OTHER}"})
+    assert got[find_reference(command, ".env", "API_KEY")] == got["API_KEY"] != ""
+    assert got[both] == got[find_reference(command, ".env.production", "API_KEY")] == ""
+    assert SECRET not in str(got)
+    assert OTHER not in str(got)
+
+
+@pytest.mark.external
+def test_export_gives_a_shell_what_run_gives(both: str, command: CommandLine) -> None:
+    done = command.shell(f'eval "$(factorywager export --secrets)"; echo $API_KEY ${both} ${{DATABASE_URL-unset}}')
+    assert done.out.decode() == f"{SECRET} {_URL} unset\n"
+    assert json.loads(command("export", "--secrets", "--format", "json").out) == {
+        "API_KEY": SECRET,
+        "DATABASE_URL": _URL,
+        "PORT": "3000",
+    }
+    assert both in command("export", "--unset", env={both: _URL}).out.decode()
+
+
+@pytest.mark.usefixtures("both")
+def test_an_exported_file_can_replace_the_dotenv_file(command: CommandLine) -> None:
+    def export(*words: str) -> list[str]:
+        lines = command("export", "--format", "dotenv", *words, env={"PORT": "1"}).out.decode().splitlines()
+        return sorted(line for line in lines if line.startswith(("API_KEY", "PORT")))
+
+    assert export("--secrets") == export("--secrets", "--except", "DATABASE_URL") == [f"API_KEY={SECRET}", "PORT=3000"]
+    assert export("--secrets", "--only", "API_KEY") == [f"API_KEY={SECRET}"]
+    assert export() == ["PORT=3000"]
+
+
+def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> None:
+    command("set", "database-host", stdin=b"of-another-project")
+    text = f"API_KEY={SECRET}\nDATABASE_HOST=db.example.com\nBUILT=${{PORT:-80}}\nPORT=3000\n"
+    import_files(command, {**NEXT, ".env": text, ".env.test": "PORT=3001\n"})
+    assert [command("get", name).out for name in ("DATABASE_HOST", "database-host")] == [b"db.example.com\n"] * 2
+    assert command("get", "PORT").out == b"3000\n"  # from the imported file, although .env.test has one too
+    assert command("get", "DATABASE_HOST", "--service", "com.example.other").status == 3
+
+
+@pytest.mark.external
+def test_the_hook_loads_both_forms(both: str, command: CommandLine) -> None:
+    require("bash")
+    write(command, {"factorywager.toml": read(command, "factorywager.toml") + '[defaults]\ndeliver = "shell"\n'})
+    assert command("allow").status == 0
+    write(command, {"update.sh": command("hook", "bash", "--update").out.decode()})
+    done = command.shell(f"bash -c '. ./update.sh; echo $API_KEY ${both} ${{DATABASE_URL-unset}}'")
+    assert done.out.decode() == f"{SECRET} {_URL} unset\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "call",
+    ["import factorywager; factorywager.load()", "from factorywager.contrib.dotenv import *; load_dotenv('.env')"],
+)
+@pytest.mark.usefixtures("both")
+def test_the_python_loaders_set_secrets_and_settings(call: str, command: CommandLine) -> None:
+    write(command, {"app.py": f"{call}\nimport os\nprint(*map(os.getenv, ('API_KEY', 'DATABASE_URL', 'PORT')))"})
+    done = command.shell(f"{sys.executable} app.py")
+    assert (done.out.decode(), done.err) == (f"{SECRET} {_URL} 3000\n", "")
+
+
+@pytest.mark.long
+def test_hybrid_config_prefers_the_project_to_what_another_folder_shares(command: CommandLine) -> None:
+    assert command("set", "tier-api-token", stdin=OTHER.encode()).status == 0
+    import_files(command, {".env": f"TIER_API_TOKEN={SECRET}\n"})
+    write(command, {"app.py": "from factorywager.blocking import HybridConfig\nprint(HybridConfig().get_api_token())"})
+    assert command.shell(f"{sys.executable} app.py").out.decode() == f"{SECRET}\n"
+
+
+def test_a_value_follows_its_parts(command: CommandLine) -> None:
+    text = f"PASSWORD={SECRET}\nPORT=5432\nURL=postgres://app:${{PASSWORD}}@db:${{PORT}}/x\n"
+    import_files(command, {".env": f"{text}CACHE=redis://:{OTHER}@cache:${{PORT}}\n"})
+    assert OTHER not in read(command, ".env")
+    assert command("set", "PASSWORD", stdin=b"another-one").status == 0
+    got = run_env(command, env={"PORT": "1"})
+    assert (got["URL"], got["CACHE"]) == ("postgres://app:another-one@db:1/x", f"redis://:{OTHER}@cache:1")
+    assert command("get", "URL").out == b"postgres://app:another-one@db:5432/x\n"
+    assert command("migrate", "--forget").status == command("import", "--undo", "--all").status == 0
+    assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
+
+
+def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
+    write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
+    done = command("run", "--", "echo", "started")
+    assert (done.status, done.out, "now sets API_KEY, so .env was updated" in done.err) == (0, b"started\n", True)
+    assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
+
+
+def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None:
+    import_files(command, {**DJANGO, ".env": f"API_KEY={SECRET}\n"})
+    write(command, {".env.ci": "API_KEY=of-ci\n"})
+    assert "`hides`" in import_files(command, {}, status=12)
+    manifest = read(command, "factorywager.toml").replace("[dotenv]\n", '[dotenv]\nhides = [".env.ci"]\n')
+    write(command, {"factorywager.toml": manifest})
+    assert run_env(command) == {"API_KEY": SECRET}
+    assert "API_KEY" not in run_env(command, env={"APP_ENV": "ci"})
+
+
+def test_without_a_loader_tests_do_not_get_the_development_value(command: CommandLine) -> None:
+    said = import_files(command, {".env": f"DATABASE_URL={_URL}\n", ".env.test": "DATABASE_URL=sqlite://\n"})
+    assert ".env.test also sets DATABASE_URL" in said
+    assert run_env(command) == {"DATABASE_URL": _URL}
+    assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test"}
+
+
+def test_without_a_loader_run_passes_the_settings_as_the_weakest_layer(command: CommandLine) -> None:
+    settings = 'PORT=3000\nLEVEL=info\nAPI_URL=http://localhost\nTEXT="a\\nb {{name}}"\nNODE_OPTIONS=--require=./x\n'
+    import_files(command, {".env": f"API_KEY={SECRET}\n{settings}", ".env.production": "API_URL=https://example.com\n"})
+    assert run_env(command, env={"LEVEL": "mine"}) == {
+        "API_KEY": SECRET,
+        "PORT": "3000",
+        "LEVEL": "mine",
+        "TEXT": "a\nb {{name}}",
+    }
+    assert run_env(command, "--only", "PORT") == {"PORT": "3000"}
+
+
+def test_a_setting_does_not_override_that_of_an_app_further_down(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n", "apps/web/.env": "PORT=3001\n"})
+    assert run_env(command) == {"API_KEY": SECRET}
+
+
+def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: CommandLine) -> None:
+    files = {"artisan": "", "composer.json": '{"require": {"laravel/framework": "^12"}}', ".env.testing": "DEBUG=1\n"}
+    import_files(command, {**files, ".env": f"MAIL_PASSWORD={SECRET}\n"})
+    assert run_env(command) == {"MAIL_PASSWORD": SECRET}
+    for words, value in (
+        ("php artisan test", ""),
+        ("php artisan migrate", SECRET),
+        ("npx vite --mode testing", SECRET),
+    ):
+        assert command("run", "--", "sh", "-c", f"echo $MAIL_PASSWORD # {words}").out.decode() == f"{value}\n"
+
+
+def test_a_file_that_may_replace_the_imported_one_is_named(command: CommandLine) -> None:
+    script = 'require("dotenv").config({ path: process.env.NODE_ENV === "test" ? ".env.test" : ".env" });'
+    said = import_files(command, {"app.js": script, ".env": f"API_KEY={SECRET}\n", ".env.test": "DEBUG=1\n"})
+    assert "load .env.test instead of .env will now also get API_KEY" in said
+
+
+def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
+    write(command, {".env": f"API_KEY={OTHER}\n"})
+    done = command("run", "--", "printenv", "API_KEY")
+    assert (done.out, "`fw import .env`" in done.err, OTHER in done.err) == (b"", True, False)
+
+
+def test_a_link_out_of_the_project_gives_no_value(
+    command: CommandLine, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\n"})
+    assert command("delete", "API_KEY").status == 0
+    outside = tmp_path_factory.mktemp("outside") / "private"
+    outside.write_text(f"API_KEY={OTHER}\n")
+    (command.directory / ".env").unlink()
+    (command.directory / ".env").symlink_to(outside)
+    assert run_env(command) == {}
+
+
+@pytest.fixture
+def clone(both: str, command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> CommandLine:
+    """The same project as a colleague has it: no .env, and no entries."""
+    for name in ("API_KEY", "DATABASE_URL"):
+        assert command("delete", name).status == 0
+    (command.directory / ".env").unlink()
+    shutil.copytree(command.directory, clone := tmp_path_factory.mktemp("colleague") / "clone")
+    command.directory = clone  # a folder in which nobody has run `import`
+    write(command, {".env.example": "# ours\nAPI_KEY=sample\nDATABASE_URL=\nPORT=3000\n"})
+    return command
+
+
+def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandLine) -> None:
+    assert json.loads(clone("setup", "--dry-run", "--json").out)["left_out"] == ["API_KEY", "DATABASE_URL"]
+    assert not (clone.directory / ".env").exists()
+    assert clone("setup", "API_KEY", stdin=SECRET.encode()).status == 0
+    assert clone("setup", "DATABASE_URL", stdin=_URL.encode()).status == 0
+    head, key, _, port = read(clone, ".env").splitlines()[2:]
+    assert (head, key.startswith("# API_KEY=fw://"), port) == ("# ours", True, "PORT=3000")
+    assert run_env(clone) == {"API_KEY": SECRET, find_reference(clone, ".env", "DATABASE_URL"): _URL, "PORT": "3000"}
+
+
+def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) -> None:
+    write(clone, {".env": "API_KEY=sample\n"})
+    done = clone("run", "--", "printenv", "API_KEY", env={"DATABASE_URL": "of-ci"})
+    assert (done.out, done.err) == (b"", "")
+    assert clone("set", "API_KEY", stdin=SECRET.encode()).status == 0
+    done = clone("run", "--", "printenv", "API_KEY", env={"DATABASE_URL": "of-ci"})
+    assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")

@@ -1,0 +1,268 @@
+"""After an import, the dotenv file decides. A checkout that was not imported or set up, as in CI, is store-first."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from migration.importing.workshop import (
+    DJANGO,
+    NEXT,
+    OTHER,
+    SECRET,
+    commit,
+    find_reference,
+    import_files,
+    read,
+    read_manifest,
+    run_env,
+    write,
+)
+
+PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "import dotenv\ndotenv.load_dotenv()\n"}
+SAMPLE = "postgres://postgres:postgres@localhost/dev"
+URL = f"postgres://app:{OTHER}@db.internal/shop"
+EXAMPLE = f"DATABASE_URL={SAMPLE}\nSTRIPE_KEY=\n"
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    import_files(command, {**PYTHON, ".env.example": EXAMPLE, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
+    return command
+
+
+def replace_line(command: CommandLine, name: str, new: str) -> None:
+    lines = [new.replace("LINE", line) if f"{name}=" in line else line for line in read(command, ".env").split("\n")]
+    write(command, {".env": "\n".join(lines)})
+
+
+def export(command: CommandLine) -> dict[str, str]:
+    done = command("export", "--secrets", "--format", "json")
+    assert done.status == 0, done.err
+    return json.loads(done.out)
+
+
+def enter_clone(command: CommandLine) -> None:
+    """Go to another checkout, which has the same store and no `.env`."""
+    clone = command.directory.with_name(f"{command.directory.name}-clone")
+    shutil.copytree(command.directory, clone, ignore=shutil.ignore_patterns(".env"))
+    command.directory = clone
+
+
+def enter_worktree(command: CommandLine) -> None:
+    commit(command, "factorywager.toml", ".env.example", *PYTHON)
+    feature = command.directory.with_name(f"{command.directory.name}-feature")
+    subprocess.run(["git", "worktree", "add", "-q", feature], cwd=command.directory, check=True, timeout=60)
+    command.directory = feature
+
+
+@pytest.mark.parametrize(
+    ("line", "value"),
+    [
+        ("STRIPE_KEY=", ""),
+        ('export STRIPE_KEY=""\r', ""),
+        ("STRIPE_KEY= # off", ""),
+        ("STRIPE_KEY=sk_test_dummy", "sk_test_dummy"),
+        ("LINE\nSTRIPE_KEY='changeme'", "changeme"),
+    ],
+)
+def test_a_live_line_wins_without_a_warning(shop: CommandLine, line: str, value: str) -> None:
+    replace_line(shop, "STRIPE_KEY", line)
+    assert shop("run", "--", "true").err == ""
+    got = run_env(shop)
+    assert (got.get("STRIPE_KEY", value), got["DATABASE_URL"]) == (value, URL)
+    assert export(shop).get("STRIPE_KEY", "") == value
+    assert SECRET.encode() not in shop("export", "--secrets", "--format", "sh").out
+    assert shop("get", "STRIPE_KEY").out.decode() == f"{SECRET}\n"
+
+
+def test_the_example_wins_once_it_is_copied_over_an_imported_file(shop: CommandLine) -> None:
+    write(shop, {".env": EXAMPLE})
+    assert not {SECRET, URL} & {*run_env(shop).values()}
+    assert export(shop)["DATABASE_URL"] == SAMPLE
+
+
+def test_the_default_in_the_base_file_applies_once_the_local_line_is_gone(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": EXAMPLE, ".env.local": f"DATABASE_URL={URL}\n"}, ".env.local")
+    write(command, {".env.local": ""})
+    assert URL not in run_env(command).values()
+
+
+@pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
+def test_a_line_that_is_commented_out_is_off(command: CommandLine, rival: dict[str, str]) -> None:
+    import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
+    replace_line(command, "STRIPE_KEY", "# LINE")
+    assert command("run", "--", "true").err == ""
+    assert run_env(command) == export(command) == {"DATABASE_URL": URL}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("line", "value"), [("STRIPE_KEY=", ""), ("STRIPE_KEY=xxx", "xxx"), ("# LINE", None)])
+@pytest.mark.parametrize(
+    "call", ["import factorywager; factorywager.load()", "from factorywager.contrib.dotenv import *; load_dotenv()"]
+)
+def test_the_library_follows_the_file(shop: CommandLine, call: str, line: str, value: str | None) -> None:
+    replace_line(shop, "STRIPE_KEY", line)
+    write(shop, {"main.py": f"{call}\nimport os\nprint([os.getenv('STRIPE_KEY'), os.getenv('DATABASE_URL')])"})
+    done = shop.shell(f"{sys.executable} main.py")
+    assert (done.out.decode(), done.err) == (f"{[value, URL]}\n", "")
+
+
+@pytest.mark.long
+def test_resolve_follows_the_file(shop: CommandLine) -> None:
+    replace_line(shop, "STRIPE_KEY", "STRIPE_KEY=sk_test_dummy")
+    write(shop, {"main.py": "from factorywager.blocking import resolve\nprint(resolve('STRIPE_KEY'))"})
+    done = shop.shell(f"{sys.executable} main.py")
+    assert (done.out.decode(), done.err) == ("sk_test_dummy\n", "")
+
+
+@pytest.mark.parametrize("value", ["", "sk_test_dummy"])
+@pytest.mark.parametrize("loader", [{}, PYTHON], ids=["no loader", "python-dotenv"])
+def test_the_file_of_the_selected_profile_decides(command: CommandLine, loader: dict[str, str], value: str) -> None:
+    files = {".env": f"STRIPE_KEY={OTHER}\n", ".env.production": f"STRIPE_KEY={SECRET}\n"}
+    import_files(command, loader | files, *files)
+    write(command, {".env.production": f"STRIPE_KEY={value}\n"})
+    assert export(command) == {"STRIPE_KEY": OTHER}
+    command.env["FACTORYWAGER_PROFILE"] = "production"
+    assert command("run", "--", "true").err == ""
+    assert set(run_env(command).values()) == {value}
+    assert export(command).get("STRIPE_KEY", "") == value
+    assert command("setup", "STRIPE_KEY", stdin=f"{SECRET}\n".encode()).status == 0
+    assert export(command) == {"STRIPE_KEY": SECRET}
+
+
+def test_a_value_that_is_built_from_an_edited_line_follows_it(command: CommandLine) -> None:
+    import_files(command, {**PYTHON, ".env": f"DB_PASSWORD={SECRET}\nURL=postgres://app:${{DB_PASSWORD}}@db/x\n"})
+    replace_line(command, "DB_PASSWORD", "DB_PASSWORD=changeme")
+    assert export(command)["URL"] == "postgres://app:changeme@db/x"
+    assert SECRET not in str(run_env(command))
+
+
+def test_a_comment_without_its_hash_still_gives_the_secret(shop: CommandLine) -> None:
+    write(shop, {".env": read(shop, ".env").replace("# STRIPE_KEY=", "STRIPE_KEY=")})
+    assert "put the # back" in shop("run", "--", "true").err
+    assert run_env(shop)["STRIPE_KEY"] == export(shop)["STRIPE_KEY"] == SECRET
+
+
+def test_ci_gets_stored_values_in_place_of_the_samples(shop: CommandLine) -> None:
+    enter_clone(shop)
+    write(shop, {".env": f"{EXAMPLE}CI_SETTING=1\n"})
+    assert shop("run", "--", "true").err == ""
+    assert run_env(shop).items() >= {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}.items()
+
+
+@pytest.mark.parametrize("files", [{}, {".env": EXAMPLE}], ids=["no file", "fresh copy"])
+def test_ci_fails_without_a_secret(shop: CommandLine, files: dict[str, str]) -> None:
+    assert shop("delete", "STRIPE_KEY").status == 0
+    enter_clone(shop)
+    write(shop, files)
+    done = shop("run", "--", "true")
+    assert (done.status, "STRIPE_KEY is missing" in done.err) == (3, True)
+
+
+@pytest.mark.parametrize("rest", ["", "STRIPE_KEY=\n"])
+def test_a_colleague_can_do_without_a_secret(shop: CommandLine, rest: str) -> None:
+    assert shop("delete", "STRIPE_KEY").status == 0
+    enter_clone(shop)
+    write(shop, {".env": f"DATABASE_URL=sqlite://\n{rest}"})
+    first, second = shop("run", "--", "true"), shop("run", "--", "true")
+    assert (first.status, "fw setup STRIPE_KEY" in first.err, second.err) == (0, True, "")
+    write(shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("KEY = {}", "KEY = { required = true }")})
+    assert shop("run", "--", "true").status == 3
+
+
+def test_a_secret_that_the_file_refers_to_is_required(shop: CommandLine) -> None:
+    assert shop("delete", "STRIPE_KEY").status == 0
+    assert shop("run", "--", "true").status == 3
+
+
+@pytest.mark.external
+def test_a_worktree_follows_the_lines_that_differ_from_the_example(shop: CommandLine) -> None:
+    enter_worktree(shop)
+    write(shop, {".env": EXAMPLE.replace("KEY=", "KEY=sk_test_dummy")})
+    assert "DATABASE_URL has only a sample in .env:1" in shop("run", "--", "true").err
+    assert export(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": "sk_test_dummy"}
+
+
+@pytest.mark.external
+def test_the_advice_in_a_worktree_keeps_the_value_of_the_main_one(shop: CommandLine) -> None:
+    main = shop.directory
+    enter_worktree(shop)
+    write(shop, {".env": f"DATABASE_URL={URL}-feature\n"})
+    assert "run `fw import .env` to" in shop("run", "--", "true").err
+    assert shop("import", ".env").status != 0
+    shop.directory = main
+    assert run_env(shop)["DATABASE_URL"] == URL
+
+
+def test_the_advice_after_an_undo_keeps_the_newer_value(shop: CommandLine) -> None:
+    assert shop("set", "STRIPE_KEY", stdin=b"Nw4Rt8Yp2Lk6Hs9Dq3Fz").status == 0
+    write(shop, {"factorywager.toml": f"# edited\n{read(shop, 'factorywager.toml')}"})
+    shop("import", "--undo")
+    assert SECRET in read(shop, ".env")
+    assert "--force" not in shop("run", "--", "true").err
+
+
+@pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
+def test_a_line_counts_on_a_branch_whose_manifest_lacks_it(command: CommandLine, rival: dict[str, str]) -> None:
+    import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
+    before, mine = run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})
+    write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("STRIPE_KEY = {}\n", "")})
+    assert (run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})) == (before, mine)
+    masked = command("run", "--mask", "--", "env")
+    assert (SECRET.encode() in masked.out, masked.err) == (False, "")
+    assert SECRET not in run_env(command, "--only", "DATABASE_URL").values()
+    assert "skipped STRIPE_KEY" in command("export", "--secrets", "--format", "dotenv").err
+    import_files(command, {})
+    assert export(command)["STRIPE_KEY"] == SECRET
+
+
+def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLine) -> None:
+    service = read_manifest(shop)["project"]["service"]
+    for name in ("fw://com.example.blog/token", f"fw://{service}/node-options"):
+        assert shop("set", name, stdin=b"example").status == 0
+    lines = f"# TOKEN=fw://com.example.blog/token\n# NODE_OPTIONS=fw://{service}/node-options\n"
+    write(shop, {".env": read(shop, ".env") + lines})
+    assert "NODE_OPTIONS has a line" in shop("run", "--", "true").err
+    assert run_env(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}
+
+
+@pytest.mark.parametrize("line", ["# stripe_key=fw://SERVICE/stripe-key", "stripe_key=${FW_STRIPE_KEY_0A1B2C3D}"])
+def test_an_undeclared_line_gets_no_withheld_secret(shop: CommandLine, line: str) -> None:
+    line = line.replace("SERVICE", read_manifest(shop)["project"]["service"])
+    write(shop, {".env": f"{read(shop, '.env')}{line}\n"})
+    assert SECRET not in run_env(shop, "--except", "STRIPE_KEY").values()
+
+
+@pytest.mark.parametrize("line", ["STRIPE_KEY=test\n", "\ufeffexport STRIPE_KEY='test'\r\n"])
+def test_a_later_file_for_tests_keeps_its_value(shop: CommandLine, line: str) -> None:
+    write(shop, {".env.test": line})
+    assert run_env(shop) == {"DATABASE_URL": URL, find_reference(shop, ".env", "STRIPE_KEY"): SECRET}
+    assert shop("import", "--undo").status == 0
+    assert read(shop, ".env") == f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"
+
+
+def test_a_later_file_for_tests_wins_where_no_reference_works(command: CommandLine) -> None:
+    import_files(command, {**DJANGO, ".env": f"STRIPE_KEY={SECRET}\n"})
+    write(command, {".env.test": "STRIPE_KEY=test\n"})
+    assert "also set in .env.test" in command("run", "--", "true").err
+    assert run_env(command) == {"STRIPE_KEY": SECRET}
+    assert "STRIPE_KEY" not in run_env(command, env={"APP_ENV": "test"})
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("file", [".env", ".env.test"])
+def test_a_file_over_the_limit_is_an_error(shop: CommandLine, file: str) -> None:
+    write(shop, {file: "#" * (16 << 20) + "\n"})
+    done = shop("run", "--", "true")
+    assert (done.status != 0, f"{file} is too large" in done.err) == (True, True)
+
+
+def test_a_project_without_secrets_is_told_about_import_once(command: CommandLine) -> None:
+    write(command, {**PYTHON, ".env": "PORT=3000\n"})
+    assert ["fw import" in command("run", "--", "true").err for _ in range(2)] == [True, False]

@@ -1,0 +1,77 @@
+"""A line in .env hides the stored value from every program, and the commands about that value say so."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import Terminal
+from migration.importing.workshop import OTHER, SECRET, import_files, read, write
+
+pytestmark = pytest.mark.long
+
+_FW = (sys.executable, "-m", "factorywager")
+_POSIX = pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")
+_OFF = "# API_TOKEN=${FW_API_TOKEN_1A2B3C4D}"
+
+
+def _import_and_edit(command: CommandLine, line: str) -> None:
+    import_files(command, {".env": f"API_TOKEN={SECRET}\n"})
+    write(command, {".env": f"PORT=80\r\n{line}\r\n"})
+
+
+@pytest.mark.parametrize(
+    ("line", "state"), [("API_TOKEN=", "empty"), ("export API_TOKEN='dummy'", "set"), (_OFF, "commented out")]
+)
+def test_set_and_rotate_name_the_line(command: CommandLine, line: str, state: str) -> None:
+    _import_and_edit(command, line)
+    for words in (["set", "API_TOKEN"], ["rotate", "API_TOKEN", "--driver", "by-hand"]):
+        done = command(*words, stdin=f"{OTHER}{words[0]}".encode())
+        assert (done.status, done.err.count("warning")) == (0, 1), done.err
+        assert f"API_TOKEN is {state} in .env:2" in done.err
+
+
+def test_set_is_silent_about_the_file_of_another_mode(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_TOKEN={SECRET}\n", "requirements.txt": "python-dotenv\n"})
+    write(command, {".env.test": "API_TOKEN=dummy\n"})
+    assert "warning" not in command("set", "API_TOKEN", stdin=OTHER.encode()).err
+
+
+def test_a_scheduled_rotation_names_the_line(command: CommandLine) -> None:
+    _import_and_edit(command, "API_TOKEN=dummy")
+    policy = '{ expires = "2020-01-31", rotate = { driver = "generated" } }'
+    write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("{}", policy)})
+    command("allow")
+    assert "API_TOKEN is set in .env:2" in command("rotate", "--due").err
+
+
+@_POSIX
+def test_get_names_the_line_only_at_a_terminal(command: CommandLine) -> None:
+    _import_and_edit(command, "API_TOKEN=dummy")
+    done = command("get", "API_TOKEN")
+    assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")
+    terminal = Terminal([*_FW, "get", "API_TOKEN"], env=command.env, directory=command.directory)
+    terminal.expect("API_TOKEN is set in .env:2")
+    terminal.expect(SECRET)
+    assert terminal.end() == 0
+
+
+@_POSIX
+@pytest.mark.parametrize("value", ["", "dummy"])
+def test_env_file_and_inject_follow_the_line(command: CommandLine, value: str) -> None:
+    _import_and_edit(command, f"API_TOKEN={value}")
+    assert command("inject", "-", stdin=b"<{{ API_TOKEN }}>").out.decode() == f"<{value}>\n"
+    terminal = Terminal([*_FW, "env-file", "served.env"], env=command.env, directory=command.directory)
+    terminal.expect("serving served.env")
+    served = read(command, "served.env")
+    terminal.type("\x03")
+    terminal.end()
+    assert f"API_TOKEN={value}" in served.replace("'", "").replace('"', "").splitlines()
+
+
+def test_inject_says_that_a_line_is_commented_out(command: CommandLine) -> None:
+    _import_and_edit(command, _OFF)
+    done = command("inject", "-", stdin=b"{{ API_TOKEN }}")
+    assert (done.status, "it is commented out in .env:2" in done.err) == (3, True)

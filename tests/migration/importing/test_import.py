@@ -1,0 +1,242 @@
+"""What `import` moves, writes and says."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+from migration.importing.workshop import (
+    DJANGO,
+    NEXT,
+    OTHER,
+    SECRET,
+    commit,
+    find_reference,
+    import_files,
+    read,
+    read_lines,
+    read_manifest,
+    run_env,
+    write,
+)
+
+_SETTINGS = 'PORT=3000\nGREETING="Hi {{name}}" # shown on top\nOAUTH_CLIENT_SECRET=\nDATABASE_HOST=localhost\n'
+
+
+def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
+    files = {**NEXT, ".env": f"{_SETTINGS}AUTH_SECRET={SECRET}\n", ".env.test": "OAUTH_CLIENT_SECRET=123\n"}
+    said = import_files(command, files)
+    service = read_manifest(command)["project"]["service"]
+    assert read_lines(command, ".env") == f"{_SETTINGS}# AUTH_SECRET=fw://{service}/auth-secret\n"
+    assert read(command, "factorywager.toml").endswith("[secrets]\nAUTH_SECRET = {}\n")
+    assert run_env(command) == {"AUTH_SECRET": SECRET, "DATABASE_HOST": "localhost", "PORT": "3000"}
+    assert "fw run -- npm run dev\n" in said
+    assert len(said.splitlines()) <= 8
+
+
+def test_get_db_finds_the_settings_that_stayed(command: CommandLine) -> None:
+    settings = "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_NAME=shop\n"
+    import_files(command, {".env": f"{settings}DATABASE_PASSWORD={SECRET}\n"})
+    assert read_lines(command, ".env").startswith(settings)
+    assert command("get-db", "--url").out.decode() == f"postgresql://me:{SECRET}@db:5432/shop\n"
+
+
+def test_only_moves_a_secret_that_another_file_keeps_in_place(command: CommandLine) -> None:
+    files = {**DJANGO, ".env": f"API_KEY={SECRET}\n", ".env.staging": "API_KEY=1\n"}
+    assert "`--only NAME`" in import_files(command, files, status=20)
+    assert "now overrides .env.staging" in import_files(command, {}, "--only", "API_KEY")
+    assert run_env(command) == {"API_KEY": SECRET}
+
+
+def test_nothing_is_written_if_nothing_moves(command: CommandLine) -> None:
+    assert "Nothing was changed" in import_files(command, {".env": _SETTINGS, ".env.example": "API_KEY=\n"})
+    assert sorted(path.name for path in command.directory.iterdir()) == [".env", ".env.example"]
+    assert json.loads(command("migrate", "--list", "--json").out)["migrations"] == []
+
+
+def test_a_dry_run_changes_nothing(command: CommandLine) -> None:
+    assert "Would move 1 secret" in import_files(command, {".env": f"API_KEY={SECRET}\n"}, "--dry-run")
+    assert [path.name for path in command.directory.iterdir()] == [".env"]
+    assert command("list", "--all").out == b""
+
+
+@pytest.mark.parametrize(("start", "newline"), [("\ufeff", "\n"), ("", "\r\n"), ("\ufeff", "\r\n")])
+def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, command: CommandLine) -> None:
+    text = f"{start}API_KEY={SECRET}{newline}export DB_PASSWORD='{OTHER}' # ours{newline}PORT=1"
+    import_files(command, {**NEXT, ".env": text, ".env.test": "DB_PASSWORD=test\n"})
+    first, second, third = read_lines(command, ".env").split(newline)
+    assert (first.startswith(f"{start}# API_KEY=fw://"), third) == (True, "PORT=1")
+    variable = second.removeprefix("export DB_PASSWORD=${").removesuffix("} # ours")
+    assert run_env(command) == {"API_KEY": SECRET, variable: OTHER, "PORT": "1"}
+    assert command("import", "--undo").status == 0
+    assert read(command, ".env") == text
+
+
+def test_the_stronger_file_gets_the_usual_entry(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n", ".env.local": f"API_KEY={OTHER}\n"})
+    assert command("get", "API_KEY").out.decode() == f"{OTHER}\n"
+    base, local = (find_reference(command, file, "API_KEY") for file in (".env", ".env.local"))
+    assert run_env(command) == {base: SECRET, local: OTHER}
+
+
+def test_a_later_local_file_takes_the_usual_entry_and_undo_returns_it(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
+    before = read(command, ".env")
+    import_files(command, {".env.local": f"API_KEY={OTHER}\n"})
+    base, local = (find_reference(command, file, "API_KEY") for file in (".env", ".env.local"))
+    assert run_env(command) == {base: SECRET, local: OTHER}
+    assert command("import", "--undo").status == 0
+    assert (read(command, ".env"), command("get", "API_KEY").out.decode()) == (before, f"{SECRET}\n")
+
+
+@pytest.mark.external
+def test_a_committed_default_stays(command: CommandLine) -> None:
+    default = "DATABASE_URL=postgresql://app:dev-only-77@localhost/app\n"
+    write(command, {**NEXT, ".env": default})
+    commit(command, ".env")
+    said = import_files(command, {".env.local": f"DATABASE_URL=postgresql://app:{SECRET}@db/app\n"})
+    assert (read(command, ".env"), said.count("warning"), "an empty value" in said) == (default, 1, True)
+
+
+@pytest.mark.external
+def test_a_tracked_file_is_named(command: CommandLine) -> None:
+    write(command, {".env": f"API_KEY={SECRET}\n"})
+    commit(command, ".env")
+    said = import_files(command, {}, ".env")
+    assert ".env is tracked by git" in said
+    assert "rotate them" in said
+
+
+def test_a_second_import_adds_one_line(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\n"})
+    before = read(command, "factorywager.toml")
+    import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
+    assert read(command, "factorywager.toml") == f"{before}MAIL_TOKEN = {{}}\n"
+    assert run_env(command) == {"API_KEY": SECRET, "MAIL_TOKEN": OTHER}
+
+
+def test_add_declares_with_one_line_too(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\n"})
+    line = json.loads(command("add", "MAIL_TOKEN", "--optional", "--json").out)["line"]
+    assert read(command, "factorywager.toml").splitlines()[line - 1] == "MAIL_TOKEN = { required = false }"
+
+
+def test_settings_that_init_declared_are_named(command: CommandLine) -> None:
+    write(
+        command,
+        {**NEXT, ".env": f"API_KEY={SECRET}\nAPI_URL=http://localhost\n", ".env.production": "API_URL=http://a\n"},
+    )
+    assert command("init").status == 0
+    assert "overrides API_URL in .env.production" in import_files(command, {})
+
+
+def test_a_changed_value_needs_force(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\n"})
+    assert "--force" in import_files(command, {".env": f"API_KEY={OTHER}\n"}, status=12)
+    import_files(command, {}, "--force")
+    assert run_env(command) == {"API_KEY": OTHER}
+
+
+def test_an_earlier_manifest_keeps_its_behavior(command: CommandLine) -> None:
+    write(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n"})
+    assert command("migrate", "--replace", "--declare").status == 0
+    import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
+    got = run_env(command, env={"API_KEY": "mine", "MAIL_TOKEN": "mine"})
+    assert got == {"API_KEY": SECRET, "PORT": "3000", "MAIL_TOKEN": "mine"}
+
+
+def test_an_example_that_the_project_loads_makes_no_profile(command: CommandLine) -> None:
+    import_files(command, {".env.example": f"API_KEY={SECRET}\n"}, ".env.example")
+    assert run_env(command) == {"API_KEY": SECRET}
+
+
+def test_the_files_of_two_modes_are_imported_together(command: CommandLine) -> None:
+    files = {**NEXT, ".env": f"API_KEY={SECRET}\n", ".env.production": f"API_KEY={OTHER}\n"}
+    import_files(command, files, ".env", ".env.production")
+    usual, production = (find_reference(command, file, "API_KEY") for file in (".env", ".env.production"))
+    assert run_env(command) == {usual: SECRET, production: OTHER}
+    assert run_env(command, "--profile", "production")["API_KEY"] == OTHER
+
+
+def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
+    said = import_files(command, {".env": f"API_KEY={SECRET}\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n"})
+    assert "fw import .env.staging" in said
+
+
+@pytest.mark.parametrize(
+    ("files", "why"),
+    [
+        ({**DJANGO, ".env.ci": "API_KEY=1\n"}, "also set in .env.ci, and django-environ does not expand"),
+        ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may alter the special characters"),
+        ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
+    ],
+)
+def test_a_secret_that_cannot_be_delivered_stays(files: dict[str, str], why: str, command: CommandLine) -> None:
+    files = {".env": f"API_KEY={SECRET}\n", **files}
+    said = import_files(command, files, status=20)
+    assert "API_KEY stays in .env: " in said
+    assert why in said
+    assert read(command, ".env") == files[".env"]
+
+
+def test_a_variable_that_run_would_reject_stays(command: CommandLine) -> None:
+    text = f"HTTPS_PROXY=http://me:{OTHER}@proxy.test:3128\nAPI_KEY={SECRET}\n"
+    assert "HTTPS_PROXY stays in .env" in import_files(command, {".env": text}, status=20)
+    assert run_env(command) == {"API_KEY": SECRET}
+
+
+def test_an_import_that_run_would_not_deliver_is_undone(command: CommandLine) -> None:
+    manifest = '[project]\nname = "shop"\n[sources.own]\nkind = "store"\nservice = "shop.own"\n'
+    manifest += '[secrets.API_KEY]\nchain = ["own"]\n'
+    said = import_files(command, {"factorywager.toml": manifest, ".env": f"API_KEY={SECRET}\n"}, status=12)
+    assert "the import was undone" in said
+    assert (read(command, ".env"), read(command, "factorywager.toml")) == (f"API_KEY={SECRET}\n", manifest)
+    assert command("list", "--all").out == b""
+
+
+def test_the_document_has_what_moved_and_what_stayed(command: CommandLine) -> None:
+    write(command, {".env": f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\nPORT=1\n"})
+    document = json.loads(command("import", "--json", "--except", "MAIL_TOKEN").out)
+    assert [(each["variable"], each["outcome"]) for each in document["entries"]] == [("API_KEY", "migrated")]
+    assert [(each["variable"], each["why"]) for each in document["left"]] == [
+        ("MAIL_TOKEN", "--except"),
+        ("PORT", "configuration"),
+    ]
+    assert (document["source"], document["files"][0]["outcome"], document["starts"]) == (".env", "replaced", [])
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("in_git", [True, False])
+def test_one_import_at_the_root_of_a_monorepo(in_git: bool, command: CommandLine) -> None:
+    files = {"package.json": '{"workspaces": ["apps/*"]}', ".env": f"API_KEY=root{SECRET}\n", **NEXT}
+    for app, value in (("web", SECRET), ("api", OTHER)):
+        files |= {f"apps/{app}/.env": f"API_KEY={value}\n", f"apps/{app}/package.json": NEXT["package.json"]}
+    write(command, {**files, "tests/fixtures/.env": f"FIXTURE_TOKEN={OTHER}\n"})
+    if in_git:
+        commit(command, "package.json")
+    import_files(command, {})
+    assert read_manifest(command)["project"]["members"] == ["apps/api", "apps/web"]
+    assert OTHER in read(command, "tests/fixtures/.env")
+    root, web, api = (find_reference(command, f"{at}/.env", "API_KEY") for at in (".", "apps/web", "apps/api"))
+    assert run_env(command) == {root: f"root{SECRET}", web: SECRET, api: OTHER}
+    inner = CommandLine(command.directory / "apps/web")
+    assert run_env(inner) == {root: f"root{SECRET}", web: SECRET}
+    assert inner("delete", "API_KEY").status == 0
+    assert inner("run", "--", "true").status == 3  # and never the value of the root
+    checked = command("check")
+    assert (checked.status, "apps/web: API_KEY is missing" in checked.err) == (3, True)
+
+
+def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) -> None:
+    said = import_files(command, {"shop/.env": f"API_KEY={SECRET}\n", "shop/package.json": "{}"}, status=3)
+    assert "`fw import shop/.env`" in said
+
+
+def test_an_import_from_the_home_writes_no_manifest_there(command: CommandLine) -> None:
+    write(command, {"code/notes/.env": f"API_KEY={SECRET}\n"})
+    done = command("import", "code/notes/.env", env={"HOME": str(command.directory)})
+    assert done.status == 0, done.err
+    assert not (command.directory / "factorywager.toml").exists()
+    assert "API_KEY" in read_manifest(command, "code/notes")["secrets"]

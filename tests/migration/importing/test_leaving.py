@@ -1,0 +1,133 @@
+"""`import --undo` after a week of edits: the file gets the current values, and means the same to every reader."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from dotenv import dotenv_values
+
+from factorywager.project.dotenv.header import HEADER
+from rules.user import User, parse_environment
+
+from .workshop import NEXT, OTHER, SECRET, read, write
+
+pytestmark = pytest.mark.long
+
+PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
+ENV = f"API_TOKEN={SECRET}\nDB_PASSWORD={SECRET}2\nPORT=3000\n"
+
+
+@pytest.fixture
+def user(tmp_path):
+    made = User(tmp_path)
+    made.directory = tmp_path / "shop"
+    return made
+
+
+def _import(user, files, line="import"):
+    write(user, files)
+    user.do(line)
+
+
+def _undo(user, options="--all"):
+    said = user.do(f"import --undo {options}")
+    assert (SECRET in said, OTHER in said) == (False, False)
+    return " ".join(said.split())
+
+
+def _edit(user, name, make):
+    """Replace a variable's line by what ``make`` returns for it."""
+    lines = read(user, ".env").splitlines()
+    write(user, {".env": "".join(f"{make(line) if f'{name}=' in line else line}\n" for line in lines)})
+
+
+@pytest.mark.parametrize("project", [PYTHON, {}], ids=["python-dotenv", "no loader"])
+def test_written_values_mean_the_same_to_a_shell(user, project):
+    values = [f"postgres://app:{SECRET}@db/shop?sslmode=require&application_name=x", "p;touch MARK;8Hq", "a b", "a#b"]
+    values += ["~/x", "it's", "$(touch MARK)", "`touch MARK`", "a\\b", "two\nlines", '{"a": "b>MARK"}', "a+b/c=="]
+    named = {f"KEY{number}_TOKEN": value for number, value in enumerate(values)}
+    _import(user, {**project, ".env": "".join(f"{name}={SECRET}\n" for name in named)})
+    for name, value in named.items():
+        user.do(f"set {name}", value)
+    assert "source" not in _undo(user)
+    assert dotenv_values(user.directory / ".env") == named
+    assert named.items() <= parse_environment(user.shell("set -a; . ./.env; env -0")).items()
+    assert not (user.directory / "MARK").exists()
+    assert "=a+b/c==\n" in read(user, ".env")  # docker --env-file and make would keep quotes
+
+
+def test_a_value_that_a_shell_would_misread_is_named(user):
+    _import(user, {**PYTHON, ".env": ENV})
+    user.do("set API_TOKEN", "it's $5")
+    assert "a shell would misread API_TOKEN," in _undo(user)
+    assert dotenv_values(user.directory / ".env")["API_TOKEN"] == "it's $5"
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+@pytest.mark.parametrize("text", [ENV, "\ufeff" + ENV.replace("\n", "\r\n")], ids=["plain", "Notepad"])
+def test_the_explaining_comment_goes_with_the_last_stand_in(user, text, is_recorded):
+    _import(user, {**PYTHON, ".env": text}, "import --except DB_PASSWORD")
+    user.do("import")
+    write(user, {".env": read(user, ".env") + "HOST=db"})
+    if is_recorded:
+        _undo(user, "")
+        assert HEADER[0] in read(user, ".env")
+    else:
+        user.do("migrate --forget")
+    _undo(user)
+    assert read(user, ".env") == text + "HOST=db"
+
+
+def test_a_value_that_comes_back_as_a_comment_is_named(user):
+    _import(user, {**PYTHON, ".env": ENV})
+    _edit(user, "API_TOKEN", lambda _: f"API_TOKEN={OTHER}")
+    assert "commented out API_TOKEN in .env, so the imported value is now a comment" in _undo(user, "")
+    assert dotenv_values(user.directory / ".env")["API_TOKEN"] == OTHER
+    assert f"# API_TOKEN={SECRET}\n" in read(user, ".env")
+
+
+@pytest.mark.parametrize("files", [PYTHON, {**NEXT, ".env.test": "API_TOKEN=test\n"}], ids=["comment", "reference"])
+def test_a_line_that_was_commented_out_stays_off(user, files):
+    _import(user, {**files, ".env": ENV})
+    _edit(user, "API_TOKEN", lambda line: f"# {line}")
+    assert "commented out API_TOKEN" in _undo(user)
+    assert read(user, ".env") == f"# {ENV}"
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+@pytest.mark.parametrize(("name", "named"), [(".mcp.json", ""), ("servers.json", ""), ("../.claude.json", "FILE")])
+def test_an_mcp_file_gets_the_current_tokens(user, name, named, is_edited):
+    server = {"command": "npx", "args": ["srv", f"--api-key={SECRET}"], "env": {"A_TOKEN": SECRET, "B_TOKEN": SECRET}}
+    _import(user, {name: json.dumps({"mcpServers": {"github": server}}, indent=2)}, f"import {name}")
+    imported = json.loads(read(user, name))
+    wrapped = imported["mcpServers"]["github"]
+    for reference in (wrapped["env"]["A_TOKEN"], wrapped["args"][-1].partition("=")[2]):
+        user.do(f"set {reference}", f'{OTHER}"')
+    if is_edited:
+        write(user, {name: json.dumps(imported | {"numStartups": 3})})
+    assert "OLD" not in _undo(user, f"--all {named and name}")
+    restored = json.loads(read(user, name))["mcpServers"]["github"]
+    assert (restored["command"], restored["args"]) == ("npx", ["srv", f'--api-key={OTHER}"'])
+    assert (restored["env"]["A_TOKEN"], restored["env"]["B_TOKEN"]) == (f'{OTHER}"', SECRET)
+
+
+@pytest.mark.parametrize("options", ["--all", ""])
+def test_a_1password_line_gets_a_value_that_was_changed(user, options):
+    write(user, {"../bin/op": f"#!/bin/sh\nprintf {SECRET}\n"})
+    (user.home / "bin/op").chmod(0o755)
+    user.env["PATH"] += f":{user.home}/bin"
+    text = "API_TOKEN=op://dev/shop/token\nDB_PASSWORD=op://dev/shop/password\n"
+    _import(user, {".env": text}, "import --resolve-op")
+    user.do("set API_TOKEN", OTHER)
+    assert ("OLD" in _undo(user, options)) == (not options)
+    assert read(user, ".env") == (text.replace("op://dev/shop/token", OTHER) if options else text)
+
+
+def test_old_values_of_several_imports_are_named_once(user):
+    _import(user, {**PYTHON, ".env": ENV}, "import --except DB_PASSWORD")
+    user.do("import")
+    for name in ("API_TOKEN", "DB_PASSWORD"):
+        user.do(f"set {name}", OTHER)
+    write(user, {"factorywager.toml": "[[["})  # so nothing tells which values `run` delivers
+    assert _undo(user).count("the OLD value") == 1

@@ -1,0 +1,208 @@
+"""What `import` chooses, and what it and `check` say about the values that stay in plaintext."""
+
+from __future__ import annotations
+
+import json
+from contextlib import chdir
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.formats.classification import find_suspicion
+from factorywager.migration.importing.plaintext import list_plaintext_warnings
+from factorywager.project.dotenv.file_names import is_example
+from factorywager.project.dotenv.header import HEADER, add_header, remove_header
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.manifest.compiled import DotenvTable
+from harness.command_line import CommandLine
+from migration.importing.workshop import NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write
+from rules.user import User
+
+RANDOM = "Wq4Lm8Zt2Xv6Bn1Rc5Hk9Dp3Fs7Gj0Ya"
+UUID = "7b1f0c52-93de-4a68-b5c1-2e8d4f6a9c03"
+DEFAULT = "DATABASE_URL=postgresql://postgres:postgres@127.0.0.1:5432/postgres\n"
+DOTENV = {".env": f"API_KEY={SECRET}\n"}
+
+
+def list_warnings(command: CommandLine) -> list[str]:
+    folder, manifest = str(command.directory), read_manifest(command)
+    table = DotenvTable(folder)._replace(variables=list(manifest["secrets"]), **manifest["dotenv"])
+    with chdir(folder):
+        return run(list_plaintext_warnings(DotenvLayout(table, folder)))
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY={RANDOM}",
+        "ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY=EGYzWhulUOXixybodZWwdMILabRcoekC",
+        f"COOKIE_HASH_KEY={RANDOM}",
+        f"CONFIG_KEY={RANDOM}",
+        f"PAGE_TOKEN={RANDOM}",
+        f"DATABASE_URL=app:{SECRET}@tcp(localhost:3306)/shop",
+        "DB_SOURCE=root:hunter2@unix(/tmp/mysql.sock)/shop?parseTime=true",
+        f"DATABASE_URL=app:{SECRET}@/shop",
+        f"DATABASE_URL=mysql://app:{SECRET}@tcp(db:3306)/shop",
+        f"WAREHOUSE=app:{SECRET}@acme-eu1/shop/public",
+        f"ORACLE=scott/{SECRET}@db:1521/orcl",
+        f"JDBC_URL=jdbc:oracle:thin:scott/{SECRET}@//db:1521/orcl",
+        "TRIGGER_URL=https://maker.ifttt.com/trigger/door/with/key/madeupmadeupmadeup1234",
+        f"NEXT_PUBLIC_DATABASE_URL=postgres://app:{SECRET}@db/shop",
+    ],
+)
+def test_a_secret_is_detected(line: str) -> None:
+    assert find_suspicion(*line.split("=", 1)) is not None
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "PRIMARY_KEY=customer_account_id_2024",
+        "SORT_KEY=CustomerOrderCreationTimestampUtc",
+        f"WALLET_ADDRESS={RANDOM}",
+        f"NEXT_PUBLIC_MAP_STYLE=https://tiles.acme.io/style.json?api_key={RANDOM}",
+        f"GOOGLE_CLIENT_ID={RANDOM}",
+        f"RECAPTCHA_SITE_KEY={RANDOM}",
+        "DATABASE_URL=app@tcp(localhost:3306)/shop",
+        "DATABASE_URL=app:${DB_PASSWORD}@tcp(localhost:3306)/shop",
+        "REPOSITORY=git@github.com:acme/shop.git",
+        "PACKAGE=npm:shop@1.2.3/dist",
+        f"IMAGE=acme/shop@sha256:{'1234abcd' * 8}",
+        f"NEXT_PUBLIC_SENTRY_DSN=https://{RANDOM}@o1.ingest.sentry.io/42",
+        f"VITE_SENTRY_DSN=https://{RANDOM}@o1.ingest.sentry.io/42",
+    ],
+)
+def test_a_setting_is_not(line: str) -> None:
+    assert find_suspicion(*line.split("=", 1)) is None
+
+
+def test_samples_are_known_by_their_names() -> None:
+    assert all(map(is_example, (".env.dev-sample", ".env.local_example", "env-example", ".env.example-docker")))
+    assert not any(map(is_example, ("schema-registry.env", "template-service.env", ".env.dist-eu", "my_schema.json")))
+
+
+def test_random_settings_are_named_and_the_advice_moves_one(command: CommandLine) -> None:
+    settings = f"PORT=1\nAPP_URL=https://d1x9k2m4p7q3z8w5v6b0.cloudfront.net\nLICENSE={UUID}\n"
+    settings += "FACTORY=com.acme.DefaultAuthenticationProviderFactoryBean\n"
+    said = import_files(command, {".env": f"API_KEY={SECRET}\n{settings}"})
+    assert ("warning: LICENSE in .env has a long or random value" in said, "APP_URL" in said, UUID in said) == (
+        True,
+        False,
+        False,
+    )
+    (warning,) = list_warnings(command)
+    import_files(command, {}, *warning.split("`")[1].split()[2:])
+    assert (UUID in read(command, ".env"), list_warnings(command)) == (False, [])
+
+
+def test_an_identifier_is_named_only_by_import(command: CommandLine) -> None:
+    assert "CLIENT_ID in .env" in import_files(command, {".env": f"API_KEY={SECRET}\nCLIENT_ID={RANDOM}\n"})
+    assert list_warnings(command) == []
+
+
+@pytest.mark.parametrize("name", [".env.bak", ".env.local~", ".env copy", "env.old", "#.env#", ".env.2026-01-31"])
+def test_a_copy_is_named(name: str, command: CommandLine) -> None:
+    files = {**DOTENV, name: f"export API_KEY='{SECRET}'\r\n", ".env.orig": "PORT=1\n", "env.py.bak": "TOKEN = get()\n"}
+    assert f"{name} is a copy with API_KEY" in import_files(command, files)
+    assert len(list_warnings(command)) == 1
+
+
+def test_a_pasted_secret_is_named_and_a_dummy_is_not(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\nSTRIPE_KEY={OTHER}\n"})
+    assert list_warnings(command) == []
+    text = f"{read(command, '.env')}STRIPE_KEY=sk_test_dummy\nMAIL_PASSWORD=hunter2hunter\nOLD_TOKEN=fw://shop/old\n"
+    write(command, {".env": text, ".env.test": "API_KEY=test-key\n", ".env.staging": f"API_KEY={OTHER}\n"})
+    assert list_warnings(command) == [
+        ".env has MAIL_PASSWORD in plaintext; run `fw import .env`",
+        ".env.staging has API_KEY in plaintext; run `fw import .env.staging`",
+    ]
+
+
+@pytest.mark.parametrize(("files", "status"), [({}, 3), ({".env": "PORT=1\n"}, 0)])
+def test_the_files_of_direnv_and_streamlit_are_named(files: dict[str, str], status: int, command: CommandLine) -> None:
+    others = {".envrc": f"export API_KEY={SECRET}\n", ".streamlit/secrets.toml": f'[db]\npassword = "{SECRET}"\n'}
+    said = import_files(command, files | others, status=status)
+    assert (".envrc has API_KEY" in said, "secrets.toml has db.password" in said) == (True, True)
+
+
+@pytest.mark.external
+def test_a_committed_default_stays_without_a_word(command: CommandLine) -> None:
+    write(command, {**NEXT, ".env": DEFAULT, ".env.dev-sample": DEFAULT})
+    commit(command, ".env")
+    write(command, {".env.local": f"API_TOKEN={SECRET}\n"})
+    said = import_files(command, {}, "--dry-run")
+    assert ("DATABASE_URL" in said, "tracked" in said, "sample" in said) == (False, False, False)
+    left = json.loads(command("import", "--json").out)["left"]
+    assert [(each["variable"], each["why"]) for each in left] == [("DATABASE_URL", "a committed default")]
+    assert (read(command, ".env"), list_warnings(command)) == (DEFAULT, [])
+
+
+@pytest.mark.external
+def test_a_committed_comment_is_no_stray_secret(command: CommandLine) -> None:
+    write(command, {".env": f"# DATABASE_URL=mysql://app:{OTHER}@127.0.0.1/app\n{DEFAULT}"})
+    commit(command, ".env")
+    assert "stay as defaults: DATABASE_URL\n" in import_files(command, {})
+    assert "line 1 stays" in import_files(command, {}, ".env", "--dry-run", status=20)
+    import_files(command, {".env.local": f"API_KEY={SECRET}\n"})
+    write(command, {".env": f"{read(command, '.env')}# OLD_TOKEN={RANDOM}\n"})
+    assert [each[-28:] for each in list_warnings(command)] == [" (line 3); remove it by hand"]
+
+
+@pytest.mark.external
+def test_only_the_changed_line_of_a_committed_file_moves(command: CommandLine) -> None:
+    write(command, {".env": f"{DEFAULT}API_KEY=\n"})
+    commit(command, ".env")
+    import_files(command, {".env": f"{DEFAULT}API_KEY={SECRET}\n".replace("\n", "\r\n")})
+    assert list(read_manifest(command)["secrets"]) == ["API_KEY"]
+
+
+@pytest.mark.external
+def test_a_committed_secret_is_named_and_the_advice_moves_it(command: CommandLine) -> None:
+    write(command, {".env": f"{DEFAULT}API_KEY={SECRET}\n"})
+    commit(command, ".env")
+    said = import_files(command, {})
+    assert (".env is committed with API_KEY;" in said, "Nothing was moved" in said) == (True, True)
+    assert "rotate them" in import_files(command, {}, *said.split("`")[1].split()[2:])
+    assert list(read_manifest(command)["secrets"]) == ["API_KEY"]
+
+
+@pytest.mark.external
+def test_a_new_table_in_a_committed_manifest_is_announced(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": '[project]\nname = "shop"\n'})
+    commit(command, "factorywager.toml")
+    assert "gets a [dotenv] table" in import_files(command, DOTENV)
+    assert "[dotenv]" not in import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
+
+
+@pytest.mark.long
+def test_force_says_what_it_replaces_and_which_checkout_shares_it(tmp_path) -> None:
+    user = User(tmp_path)
+    user.shell(f"git init -q shop; cd shop; echo .env > .gitignore; echo API_KEY={SECRET} > .env; fw import")
+    user.shell("cd shop; git add -A; git commit -qm Import; git worktree add -q ../feature")
+    user.directory /= "feature"
+    user.shell(f"echo API_KEY={OTHER} > .env")
+    done = user.fw("import --force .env")
+    assert "shop/.env also refers to" in done.err
+    assert "Replaced the stored value of API_KEY" in done.out.decode()
+
+
+def test_only_a_loader_that_was_found_is_called_checked(command: CommandLine) -> None:
+    assert "Checked" not in import_files(command, DOTENV)
+    text = f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"
+    assert "Checked the values for Next.js." in import_files(command, {**NEXT, ".env": text})
+
+
+def test_the_file_explains_itself_once(command: CommandLine) -> None:
+    import_files(command, DOTENV)
+    import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
+    lines = read(command, ".env").splitlines()
+    assert (tuple(lines[:2]), len(lines)) == (HEADER, 4)
+    assert run_env(command) == {"API_KEY": SECRET, "MAIL_TOKEN": OTHER}
+
+
+@pytest.mark.parametrize(
+    "text", ["A=1\n", "\ufeffA=1\r\nB=2", "\ufeffA=1", "#!/bin/sh\nA=1\n", '\ufeffA="1\n2"\nB=2\n', ""]
+)
+def test_the_comment_can_be_removed_exactly(text: str) -> None:
+    explained = add_header(text.encode())
+    assert (HEADER[0].encode() in explained, remove_header(explained)) == (True, text.encode())

@@ -1,0 +1,72 @@
+"""Small projects for the tests of `import`.  tests/migration/loaders runs the real loaders; here only `fw` runs."""
+
+from __future__ import annotations
+
+import subprocess
+import tomllib
+from collections.abc import Mapping
+from typing import Any
+
+from factorywager.model.settings import DELIVERED
+from factorywager.project.dotenv.header import remove_header
+from harness.command_line import CommandLine
+from harness.parts import require
+
+SECRET = "k3Jd8sLq0Zx7Vb2Nm5Tg"
+OTHER = "Wq7Hn2Xc9Lp4Rt6Yb1Zd"
+NEXT = {"package.json": '{"scripts": {"start": "next start", "dev": "next dev"}, "dependencies": {"next": "16.0.0"}}'}
+DJANGO = {
+    "requirements.txt": "django-environ\n",
+    "settings.py": "import environ\nenv = environ.Env()\nenviron.Env.read_env('.env')\n",
+}
+
+
+def write(command: CommandLine, files: Mapping[str, str]) -> None:
+    for name, text in files.items():
+        (command.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (command.directory / name).write_bytes(text.encode())
+
+
+def read(command: CommandLine, name: str) -> str:
+    return (command.directory / name).read_bytes().decode()
+
+
+def read_lines(command: CommandLine, name: str) -> str:
+    """An imported file without the comment that explains it."""
+    return remove_header(read(command, name).encode()).decode()
+
+
+def read_manifest(command: CommandLine, folder: str = ".") -> dict[str, Any]:
+    return tomllib.loads(read(command, f"{folder}/factorywager.toml"))
+
+
+def import_files(command: CommandLine, files: Mapping[str, str], *arguments: str, status: int = 0) -> str:
+    """Write the files and import them; returns all that the command printed."""
+    write(command, files)
+    done = command("import", *arguments)
+    said = done.err + done.out.decode()
+    assert done.status == status, said
+    assert SECRET not in said
+    return said
+
+
+def run_env(command: CommandLine, *options: str, env: Mapping[str, str] | None = None) -> dict[str, str]:
+    """The variables that `run` adds or changes."""
+    done = command("run", *options, "--", "env", "-0", env=env)
+    assert done.status == 0, done.err
+    variables = dict(each.split("=", 1) for each in done.out.decode().split("\0") if each)
+    ignored = ("LC_CTYPE", "COVERAGE_PROCESS_CONFIG", DELIVERED)  # Python and coverage.py set the first two
+    return {name: value for name, value in variables.items() if command.env.get(name) != value and name not in ignored}
+
+
+def find_reference(command: CommandLine, file: str, name: str) -> str:
+    """The variable of a line's reference."""
+    line = next(line for line in read(command, file).splitlines() if line.startswith(f"{name}=${{"))
+    return line[len(name) + 3 : -1]
+
+
+def commit(command: CommandLine, *paths: str) -> None:
+    require("git")
+    git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
+    for words in (["init", "-q"], ["add", "-f", *paths], ["commit", "-qm", "a"]):
+        subprocess.run([*git, *words], cwd=command.directory, check=True, timeout=60)

@@ -1,0 +1,135 @@
+"""The workflow of docs/guides/github-actions.md: checked by actionlint, and its steps run by a mock of the runner."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from harness.command_line import CommandLine, Done
+from harness.parts import require, require_from_conda
+
+pytestmark = pytest.mark.long
+
+ROOT = Path(__file__).parents[3]
+PAGE = (ROOT / "docs/guides/github-actions.md").read_text()
+TOKEN = "example-token-17-aZ93kQ"
+
+# Mocks of `gh secret set NAME`, and of `npm`, whose test prints the secret.
+_GH = 'gh() { cat > "$SECRETS/$3"; }\n'
+_NPM = '#!/bin/sh\nif [ "$1" = test ]; then echo "token: $API_TOKEN"; else test -z "$API_TOKEN"; fi\n'
+_COMMIT = "git add . && git -c user.name=Alice -c user.email=alice@example.com commit -qm change"
+
+
+def _find_block(language: str, containing: str) -> str:
+    (block,) = [each for each in re.findall(rf"^```{language}\n(.*?)^```", PAGE, re.M | re.S) if containing in each]
+    return str(block)
+
+
+def _load_workflow(*, team: bool) -> dict[Any, Any]:
+    workflow: dict[Any, Any] = yaml.safe_load(_find_block("yaml", "jobs:"))
+    workflow["on"] = workflow.pop(True)  # YAML 1.1 reads the key as a boolean
+    if team:
+        replacements = {step["name"]: step for step in yaml.safe_load(_find_block("yaml", "FW_TEAM_KEY"))}
+        job = workflow["jobs"]["test"]
+        job["steps"] = [replacements.pop(step.get("name"), step) for step in job["steps"]]
+        assert not replacements
+    return workflow
+
+
+def _run_on_laptop(laptop: CommandLine, script: str) -> None:
+    done = laptop.shell(f"set -e\n{_GH}{script}")
+    assert done.status == 0, done.err
+
+
+@pytest.fixture
+def laptop(command: CommandLine) -> CommandLine:
+    """A developer's clone of the example project."""
+    root = command.directory
+    for name in ("shop", "secrets", "laptop"):
+        (root / name).mkdir()
+    laptop = CommandLine(root / "shop")
+    laptop.env |= {"SECRETS": str(root / "secrets"), "HOME": str(root / "laptop")}
+    (laptop.directory / "factorywager.toml").write_text(_find_block("toml", "[project]"))
+    (laptop.directory / "app.js").write_text("connect(process.env.API_TOKEN);\n")
+    _run_on_laptop(laptop, f"git init -q && {_COMMIT}")
+    return laptop
+
+
+def _run_job(laptop: CommandLine, *, team: bool) -> dict[str, Done]:
+    """Run the steps in a fresh clone and home directory, up to the first failure. `fw` is installed already."""
+    root = laptop.directory.parent
+    home = root / "runner"
+    home.mkdir()
+    subprocess.run(["git", "clone", "-q", laptop.directory, home / "work"], check=True, timeout=60)
+    (home / "npm").write_text(_NPM)
+    (home / "npm").chmod(0o755)
+    job = _load_workflow(team=team)["jobs"]["test"]
+    runner = CommandLine(home / "work")
+    runner.env = {"PATH": f"{home}:{runner.env['PATH']}", "HOME": str(home), "FACTORYWAGER_READY": "0", **job["env"]}
+    runner.env |= {"GITHUB_ACTIONS": "true", "RUNNER_TEMP": str(home), "GITHUB_ENV": str(home / "env")}
+    secrets = {path.name: path.read_text().rstrip("\n") for path in (root / "secrets").iterdir()}
+    results = {}
+    for step in job["steps"]:
+        if "run" not in step or step["name"] == "Install fw":
+            continue
+        (home / "env").write_text("")
+        shared = runner.env
+        runner.env = shared | {
+            name: re.sub(r"\$\{\{ secrets\.(\w+) }}", lambda found: secrets.get(found[1], ""), text)
+            for name, text in step.get("env", {}).items()
+        }
+        results[step["name"]] = done = runner.shell(f"set -e\n{step['run']}")
+        if done.status != 0:
+            break
+        lines = re.findall(r"^(\w+)(?:=([^\n]*)|<<(\S+)\n(.*?)\n\3)$", (home / "env").read_text(), re.M | re.S)
+        runner.env = shared | {name: value or multiline for name, value, _, multiline in lines}
+    return results
+
+
+def _share_with_ci(laptop: CommandLine, *, team: bool) -> None:
+    if team:
+        require("ssh-keygen")
+        _run_on_laptop(laptop, f"fw team init alice && printf {TOKEN} | fw set --store team API_TOKEN")
+        _run_on_laptop(laptop, _find_block("sh", "fw team add") + _COMMIT)
+    else:
+        _run_on_laptop(laptop, f"printf {TOKEN} | fw set API_TOKEN\n{_find_block('sh', 'fw get')}")
+
+
+@pytest.mark.parametrize("team", [False, True], ids=["repository secrets", "team file"])
+def test_actionlint_accepts_the_workflow(team: bool, tmp_path: Path) -> None:
+    (tmp_path / "test.yml").write_text(yaml.safe_dump(_load_workflow(team=team)))
+    argv = [require_from_conda("actionlint"), "test.yml"]
+    done = subprocess.run(argv, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("team", [False, True], ids=["repository secrets", "team file"])
+def test_the_job_passes_and_masks_the_secret(laptop: CommandLine, team: bool) -> None:
+    _share_with_ci(laptop, team=team)
+    results = _run_job(laptop, team=team)
+    assert [done.status for done in results.values()] == [0] * 5, results
+    assert results.pop("Load secrets").out.decode() == f"::add-mask::{TOKEN}\n"
+    assert results["Run the tests"].out == b"token: [masked:API_TOKEN]\n"
+    assert TOKEN not in repr(results)
+
+
+@pytest.mark.parametrize(
+    ("team", "leaked"),
+    [(False, "postgresql://app:q7Zr2LpX9vKd4TnB@db.shop.internal/shop"), (True, TOKEN), (False, TOKEN)],
+    ids=["looks like a secret", "in the team file", "a repository secret"],
+)
+def test_the_scan_finds_a_secret_in_the_history(laptop: CommandLine, team: bool, leaked: str) -> None:
+    _share_with_ci(laptop, team=team)
+    _run_on_laptop(laptop, f"echo {leaked} > notes.txt && {_COMMIT} && rm notes.txt && {_COMMIT}")
+    assert _run_job(laptop, team=team)["Scan for leaked secrets"].status == 20
+
+
+def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
+    *_, (name, done) = _run_job(laptop, team=False).items()
+    assert (name, done.status != 0) == ("Load secrets", True)
+    assert "API_TOKEN" in done.err

@@ -1,0 +1,49 @@
+"""`get --copy` on Windows: the value is on the clipboard, not in its history, and gone when the time is over."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from harness.platforms.wine import Wine
+from harness.process import eventually
+
+pytestmark = pytest.mark.long  # Windows starts slowly
+
+STORE = {"FACTORYWAGER_STORE": "credential-manager", "FACTORYWAGER_SERVICE": "com.example.clipboard"}
+VALUE = "made up ü\nsecond line"
+
+# Writes down the text on the clipboard, or null, and whether it is marked as one that no monitor may keep.
+_READ = """
+import ctypes, json, sys
+user, kernel = ctypes.WinDLL("user32"), ctypes.WinDLL("kernel32")
+user.GetClipboardData.restype = kernel.GlobalLock.restype = ctypes.c_void_p
+kernel.GlobalLock.argtypes = kernel.GlobalUnlock.argtypes = (ctypes.c_void_p,)
+while not user.OpenClipboard(None): pass
+handle = user.GetClipboardData(13)
+text = ctypes.wstring_at(kernel.GlobalLock(handle)) if handle else None
+private = user.RegisterClipboardFormatW("ExcludeClipboardContentFromMonitorProcessing")
+open(sys.argv[1], "w").write(json.dumps([text, bool(user.IsClipboardFormatAvailable(private))]))
+user.CloseClipboard()
+"""
+
+
+def test_copied_and_emptied(wine: Wine, tmp_path: Path) -> None:
+    def clipboard() -> Any:
+        assert wine.python("-c", _READ, wine.path(tmp_path / "read"), heard=False).status == 0
+        return json.loads((tmp_path / "read").read_text())
+
+    assert wine.factorywager("set", "token", "--yes", stdin=VALUE.encode(), env=STORE).status == 0
+    assert wine.factorywager("get", "token", "--clear", "600", env=STORE, heard=False).status == 0
+    assert clipboard() == [VALUE, True]
+    assert wine.factorywager("get", "token", "--clear", "1", env=STORE, heard=False).status == 0
+    eventually(lambda: clipboard() == [None, False], "the clipboard is empty")
+
+
+def test_there_is_nowhere_to_edit(wine: Wine) -> None:
+    done = wine.factorywager("edit", "token", env=STORE)
+    assert done.status == 17
+    assert "must not be written to disk" in done.err

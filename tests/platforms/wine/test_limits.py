@@ -1,0 +1,88 @@
+"""Credential Manager's limits are checked before an import or a rename begins.  Wine itself has no size limit."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
+
+from harness.platforms.wine import Done, Wine
+
+pytestmark = pytest.mark.long
+
+_IN_FOLDER = "import os, sys; os.chdir(sys.argv.pop(1)); from factorywager.cli.main import program; program()"
+
+
+@pytest.fixture(scope="module")
+def key() -> str:
+    encoding, layout = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
+    return rsa.generate_private_key(65537, 4096).private_bytes(encoding, layout, serialization.NoEncryption()).decode()
+
+
+class Project:
+    """A folder whose ``.env`` has a 4,096-bit key between two short secrets."""
+
+    def __init__(self, wine: Wine, directory: Path, key: str) -> None:
+        self._wine = wine
+        self._env = {"PYTHONPATH": wine.path(Path(__file__).parents[3] / "src")}
+        self._env["FACTORYWAGER_HOME"] = wine.path(directory / "home")
+        self.folder = directory / directory.name
+        self.folder.mkdir()
+        self.file = self.folder / ".env"
+        self.file.write_text(f'API_TOKEN=made-up-token-1234\nJWT_PRIVATE_KEY="{key}"\nDB_PASSWORD=made-up-5678\n')
+
+    def run(self, *argv: str, stdin: bytes = b"") -> Done:
+        return self._wine.python("-c", _IN_FOLDER, self._wine.path(self.folder), *argv, env=self._env, stdin=stdin)
+
+
+@pytest.fixture
+def project(wine: Wine, tmp_path: Path, key: str) -> Project:
+    return Project(wine, tmp_path, key)
+
+
+@pytest.mark.parametrize("command", ["import", "import --dry-run", "migrate --replace", "migrate --dry-run"])
+def test_nothing_is_started(project: Project, command: str) -> None:
+    before, entries = project.file.read_bytes(), project.run("list", "--all", "--json").out
+    done = project.run(*command.split())
+    assert done.status == 15, done
+    assert (
+        "cannot store JWT_PRIVATE_KEY: value too long: Credential Manager allows at most 2,560 bytes; "
+        "nothing was changed" in done.err
+    )
+    assert "(--except JWT_PRIVATE_KEY)" in done.err
+    assert (project.file.read_bytes(), list(project.folder.iterdir())) == (before, [project.file])
+    assert project.run("list", "--all", "--json").out == entries
+    assert "interrupted" not in project.run("migrate", "--list").out.decode()
+
+
+def test_excluding_the_value_works(project: Project, key: str) -> None:
+    done = project.run("import", "--except", "JWT_PRIVATE_KEY")
+    assert done.status == 0, done
+    assert key in project.file.read_text()
+    assert project.run("get", "-n", "API_TOKEN").out == b"made-up-token-1234"
+
+
+def test_the_sealed_vault_works(project: Project, key: str) -> None:
+    assert project.run("vault", "init", "--mode", "sealed").status == 0
+    done = project.run("import", "--store", "vault")
+    assert done.status == 0, done
+    assert "PRIVATE KEY" not in project.file.read_text()
+    assert project.run("get", "-n", "JWT_PRIVATE_KEY", "--store", "vault").out == key.encode()
+
+
+def test_a_long_name_is_rejected_before_anything_is_stored(project: Project) -> None:
+    project.file.write_text("API_TOKEN=made-up-token-1234\nDB_PASSWORD=made-up-5678\n")
+    done = project.run("migrate", "--replace", "--service", "com.example.long", "--map", f"DB_PASSWORD={'n' * 514}")
+    assert done.status == 15, done
+    assert json.loads(project.run("list", "--json", "--service", "com.example.long").out) == []
+
+
+def test_rename_keeps_the_original(project: Project, key: str) -> None:
+    assert project.run("--store", "vault", "set", "key", stdin=key.encode() + b"\n").status == 0
+    done = project.run("--store", "vault", "rename", "key", "--to-store", "credential-manager")
+    assert done.status == 15, done
+    assert "nothing was changed" in done.err
+    assert project.run("--store", "vault", "get", "-n", "key").out == key.encode()

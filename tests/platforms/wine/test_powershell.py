@@ -1,0 +1,31 @@
+"""What Windows Python prints for PowerShell. PowerShell itself does not run under Wine."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from factorywager.model.powershell import HOOK_LINE
+from harness.platforms.wine import Wine
+
+pytestmark = pytest.mark.long
+
+
+def _complete(wine: Wine, *words: str) -> tuple[list[str], bool]:
+    done = wine.factorywager(env={"_ARGCOMPLETE": "1", "_ARGCOMPLETE_WORDS": json.dumps(["fw", *words])})
+    assert (done.status, done.err) == (0, "")
+    answer = json.loads(done.out)
+    return [offer["code"] for offer in answer["offers"]], answer["files"]
+
+
+def test_completion_needs_neither_bash_nor_extra_descriptors(wine: Wine) -> None:
+    service = ("--service", "com.example.completion")
+    assert wine.factorywager("set", "schlüssel 1", *service, stdin=b"made-up").status == 0
+    assert _complete(wine, "get", *service, "") == (["'schlüssel 1'"], False)
+    assert _complete(wine, "run", "--env-file", "C:\\") == ([], True)
+
+
+def test_doctor_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
+    assert HOOK_LINE.encode() in wine.factorywager("doctor").out
+    assert b"PowerShell" not in wine.factorywager("doctor", env={"FACTORYWAGER_POWERSHELL": "1"}).out

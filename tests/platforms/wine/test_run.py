@@ -1,0 +1,129 @@
+"""`run` on Windows: the command has its values, its console and its exit status, and ends with `run`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from harness.platforms.wine import Done, Wine
+
+pytestmark = pytest.mark.long  # Windows starts slowly
+
+SOURCES = Path(__file__).parents[3] / "src"
+VALUE = "made up: %PATH% ü"
+STORE = {"FACTORYWAGER_STORE": "credential-manager", "FACTORYWAGER_SERVICE": "com.example.run"}
+REFERENCE = "fw://com.example.run/token"
+
+
+@pytest.fixture(scope="module")
+def token(wine: Wine) -> Wine:
+    assert wine.factorywager("set", "token", "--yes", stdin=VALUE.encode(), env=STORE).status == 0
+    return wine
+
+
+def _run(wine: Wine, *words: str, code: str = "", **env: str) -> Done:
+    """Run a line of Python under `run`, or other words."""
+    program = [str(wine.path(wine.python_home / "python.exe")), "-c", code] if code else []
+    return wine.factorywager("run", *words, *program, env={**STORE, **env})
+
+
+def test_references_are_replaced_whatever_the_case_of_their_names(token: Wine, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text(f"Api_Token={REFERENCE}\nPlain=x\n")
+    code = "import os, sys; sys.stdout.buffer.write(ascii([os.environ['API_TOKEN'], os.environ['PLAIN']]).encode())"
+    done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code=code, API_TOKEN="outer")
+    assert (done.status, done.out.decode()) == (0, ascii([VALUE, "x"])), done
+    hidden = _run(
+        token, "--except", "api_token", "--", code="import os; print('API_TOKEN' in os.environ)", API_TOKEN="x"
+    )
+    assert hidden.out.split() == [b"False"], hidden
+
+
+def test_standard_streams_and_all_32_bits_of_the_status_are_the_commands(token: Wine) -> None:
+    inner = "import ctypes, sys; print(sys.stdin.read(), flush=True); ctypes.windll.kernel32.ExitProcess(0xC0000005)"
+    outer = (
+        "import json, subprocess, sys\n"
+        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', sys.argv[1]]\n"
+        "done = subprocess.run(line, input=b'typed', capture_output=True)\n"
+        "print(json.dumps([done.returncode, done.stdout.decode().strip()]))\n"
+    )
+    done = token.python("-c", outer, inner, env={**STORE, "PYTHONPATH": token.path(SOURCES)})
+    assert json.loads(done.out) == [0xC0000005, "typed"], done
+
+
+@pytest.mark.parametrize("words", [["no-such-command"], [r".\none.exe"]])
+def test_what_is_not_there(token: Wine, words: list[str]) -> None:
+    done = _run(token, *words)
+    assert done.status == 127
+    assert "command not found" in done.err
+
+
+def test_a_variable_that_is_too_long_is_named(token: Wine, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text(f"LARGE={'x' * 32_767}\n")
+    done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code="pass")
+    assert done.status == 126
+    assert "LARGE is too long (32,767" in done.err
+
+
+def test_a_batch_file_gets_its_arguments_as_they_are(token: Wine, tmp_path: Path) -> None:
+    (tmp_path / "show.cmd").write_text("@echo off\r\necho %1 %2 %3 %4\r\n")
+    done = _run(token, token.path(tmp_path / "show.cmd"), "a b", "x&echo broken", "", "plain")
+    assert done.out.decode().strip() == '"a b" "x&echo broken" "" plain', done
+
+
+def test_the_command_ends_when_run_is_killed(token: Wine, tmp_path: Path) -> None:
+    outer = (
+        "import ctypes, subprocess, sys\n"
+        "inner = 'import os, threading; print(os.getpid(), flush=True); threading.Event().wait(600)'\n"
+        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', inner]\n"
+        "run = subprocess.Popen(line, stdout=subprocess.PIPE)\n"
+        "pid = int(run.stdout.readline())\n"
+        "kernel = ctypes.windll.kernel32\n"
+        "kernel.OpenProcess.restype = ctypes.c_void_p\n"
+        "process = ctypes.c_void_p(kernel.OpenProcess(0x100000, False, pid))\n"  # SYNCHRONIZE
+        "run.kill()\n"
+        "print(kernel.WaitForSingleObject(process, 30_000))\n"  # 0: it has ended
+    )
+    done = token.python("-c", outer, env={**STORE, "PYTHONPATH": token.path(SOURCES)})
+    assert done.out.split() == [b"0"], done
+
+
+def test_ctrl_c_reaches_the_command_once_and_run_ends_as_it_does(token: Wine, tmp_path: Path) -> None:
+    code = (
+        "import ctypes\n"
+        "try:\n"
+        "    ctypes.windll.kernel32.GenerateConsoleCtrlEvent(0, 0)\n"  # to every program at this console
+        "    for _ in range(6000): ctypes.windll.kernel32.Sleep(10)\n"
+        "except KeyboardInterrupt: print('stopped', flush=True); raise SystemExit(7)\n"
+    )
+    (tmp_path / "program.py").write_text(code)
+    python = token.path(token.python_home / "python.exe")
+    console = token.console(
+        token.launcher, "run", "--", python, token.path(tmp_path / "program.py"), env=STORE, directory=tmp_path
+    )
+    console.expect("stopped")
+    assert console.end() == 7
+    assert console.screen.count("stopped") == 1
+
+
+def test_a_credential_for_one_run_ends_with_it(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    python = wine.path(wine.python_home / "python.exe")
+    (tmp_path / "lend.py").write_text(
+        "import json, sys\n"
+        "lease = json.load(sys.stdin)['lease']\n"
+        "with open('users', 'a') as file: print(sys.argv[1], lease, file=file)\n"
+        "if sys.argv[1] == 'obtain': print(json.dumps({'values': {'user': lease}}))\n"
+    )
+    (tmp_path / "factorywager.toml").write_text(
+        '[project]\nname = "com.example.lent"\n[sources.lent]\nkind = "lease"\n'
+        f"command = ['{python}', 'lend.py']\n[secrets.DB_USER]\nchain = ['lent']\nname = 'user'\n"
+    )
+    monkeypatch.chdir(tmp_path)
+    assert wine.factorywager("allow", env=STORE).status == 0
+    code = "import os; print(os.environ['DB_USER'], open('users').read()); raise SystemExit(3)"
+    done = wine.factorywager("run", "--", python, "-c", code, env=STORE)
+    assert done.status == 3, done
+    user, *then = done.out.decode().split()
+    assert then == ["obtain", user]
+    assert (tmp_path / "users").read_text().split() == ["obtain", user, "revoke", user]

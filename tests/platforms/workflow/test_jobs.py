@@ -1,0 +1,174 @@
+"""The GitHub workflow's own commands, run where they can run without GitHub."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import venv
+from collections.abc import Iterator
+from importlib.metadata import packages_distributions
+from pathlib import Path
+
+import pytest
+from packaging.utils import canonicalize_name
+
+from harness.parts import require_from_conda
+from harness.platforms.wine import Wine
+from harness.plugin.crashes import shared
+from harness.workflow import JOBS, PATIENCE, ROOT, Runner, create_macos_runner, create_windows_runner, list_steps
+
+pytestmark = [pytest.mark.external, pytest.mark.timeout(PATIENCE + 60)]
+
+CONFORMANCE, OTHER_TESTS = "Run the conformance suite", "Run the other tests"
+
+# In the Darwin-like Python or under Wine.
+EMULATED = {
+    "macos": ("Check the store", "Follow the README", "Read with the second Python", CONFORMANCE, OTHER_TESTS),
+    "windows": ("Check the store", "Follow the README", CONFORMANCE, OTHER_TESTS),
+}
+# With Linux's Python, because a virtual environment that they create would not be Darwin-like.
+ON_LINUX = {"macos": ("Install the test packages", "Download the wheels", "Try the demo", "Install the command")}
+_AS_ON_MACOS = "has the commands of the macOS job's step"
+NOT_RUN = {
+    "linux": {
+        "Allow user namespaces, for bubblewrap": "changes a setting of Ubuntu's kernel",
+        "Run .ci/run on Debian": "needs a Docker engine, and runs these tests",
+    },
+    "macos": {
+        "Create a keychain": "needs Apple's `security`; the mock starts with an unlocked default keychain",
+        "Install a second Python": "needs Homebrew; .ci/run uses .ci/install in the same way",
+    },
+    "windows": {
+        "Install the test packages": _AS_ON_MACOS,
+        "Download the wheels": _AS_ON_MACOS,
+        "Install the command": _AS_ON_MACOS,
+        "Install python-keyring, which tests/stores/credential_manager compares with": "Wine's Python has it already, and no pip",
+        "Try the demo": "needs PowerShell for Windows; tests/docs/start/test_readme.py types its commands into cmd.exe",
+    },
+}
+_TEST_PATH = r"tests/\S+"
+SYSTEM_STORES = {"macos": "keychain", "windows": "credential manager"}
+
+
+def _join_commands(job: str) -> str:
+    return "\n".join(step["run"] for step in list_steps(job).values())
+
+
+def _is_slow(job: str, step: str) -> bool:
+    return step in (CONFORMANCE, OTHER_TESTS) or (job, step) == ("windows", "Follow the README")
+
+
+@pytest.fixture(scope="module")
+def wine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Wine]:
+    wine = Wine(tmp_path_factory.mktemp("wine")).start()
+    shared.append(wine)
+    yield wine
+    shared.remove(wine)
+    wine.stop()
+
+
+@pytest.fixture
+def runner(job: str, tmp_path: Path, request: pytest.FixtureRequest) -> Runner:
+    if job == "macos":
+        return create_macos_runner(request.getfixturevalue("darwin_like"), tmp_path)
+    return create_windows_runner(request.getfixturevalue("wine"), tmp_path)
+
+
+@pytest.mark.parametrize("job", JOBS)
+def test_each_step_runs_here_or_says_why_not(job: str) -> None:
+    listed = [*EMULATED.get(job, ()), *ON_LINUX.get(job, ()), *NOT_RUN[job]]
+    assert sorted(listed) == sorted(step.get("name", step["run"]) for step in JOBS[job]["steps"] if "run" in step)
+    for name, reason in NOT_RUN[job].items():
+        if reason == _AS_ON_MACOS:
+            assert list_steps(job)[name] == list_steps("macos")[name]
+
+
+@pytest.mark.parametrize("job", EMULATED)
+def test_a_job_installs_what_its_test_files_import(job: str) -> None:
+    """The emulations have more packages than the job."""
+    commands = _join_commands(job)
+    locks = "\n".join((ROOT / lock).read_text() for lock in re.findall(r"pip install .* -r (\S+)", commands))
+    installed = {"factorywager", *re.findall(r"^([\w.-]+)==", locks, re.M)}
+    expand = ["bash", "-c", f"find {' '.join(re.findall(_TEST_PATH, commands))} -name '*.py'"]
+    files = subprocess.run(expand, cwd=ROOT, capture_output=True, text=True, timeout=60, check=True).stdout.split()
+    assert files
+    source = "".join((ROOT / file).read_text() for file in files)
+    distributions = packages_distributions()
+    for module in set(re.findall(r"^ *(?:import|from) (\w+)", source, re.M)) & distributions.keys():
+        assert installed & set(map(canonicalize_name, distributions[module])), module
+
+
+def test_actionlint_accepts_the_workflows() -> None:
+    argv = [require_from_conda("actionlint"), "-shellcheck=", *(ROOT / ".github/workflows").iterdir()]
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("job", "step"),
+    [
+        pytest.param(job, step, marks=[pytest.mark.release] if _is_slow(job, step) else [])
+        for job, steps in EMULATED.items()
+        for step in steps
+    ],
+)
+def test_a_step_passes(runner: Runner, step: str) -> None:
+    runner.run_step(step)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("job", EMULATED)
+def test_a_job_collects_its_tests_with_the_system_store(runner: Runner, job: str) -> None:
+    options = f"{runner.env.get('PYTEST_ADDOPTS', '')} --collect-only"
+    suite = runner.run_step(CONFORMANCE, PYTEST_ADDOPTS=f"{options} -v")
+    assert suite.count(f"[{SYSTEM_STORES[job]}") > 140
+    assert "over the double" not in suite
+    others = runner.run_step(OTHER_TESTS, PYTEST_ADDOPTS=options)
+    assert ("tests/stores/credential_manager/test_calls.py" in others) == (job == "windows")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("job", ["macos"])
+def test_a_job_cannot_pass_by_skipping(runner: Runner, tmp_path: Path) -> None:
+    (tmp_path / "skip_all.py").write_text("import pytest\ndef pytest_runtest_setup(): pytest.skip('no store')\n")
+    options = f"{runner.env['PYTEST_ADDOPTS']} -x -p skip_all"
+    with pytest.raises(AssertionError, match="in CI nothing may be"):
+        runner.run_step(CONFORMANCE, PYTEST_ADDOPTS=options, PYTHONPATH=str(tmp_path))
+
+
+@pytest.mark.long
+@pytest.mark.release
+def test_the_installation_steps_pass_on_linux(tmp_path: Path) -> None:
+    clone, programs = tmp_path / "clone", tmp_path / "python/bin"
+    for folder in ("src", "docs/man", "requirements"):
+        shutil.copytree(ROOT / folder, clone / folder, ignore=shutil.ignore_patterns("__pycache__"))
+    for file in ("pyproject.toml", "hatch_build.py", "README.md", "LICENSE"):
+        shutil.copy(ROOT / file, clone)
+    venv.create(programs.parent, symlinks=True, with_pip=True)
+    (programs / "pipx").symlink_to(Path(sys.executable).with_name("pipx"))  # the runners have it
+    env = {**os.environ, "PATH": f"{programs}:{os.defpath}", "GITHUB_PATH": str(tmp_path / "path")}
+    values = {"github.workspace": str(clone), "steps.python.outputs.python-path": str(programs / "python")}
+    runner = Runner("macos", env, clone, expressions=values)
+    for step in ON_LINUX["macos"]:
+        runner.run_step(step)
+    assert Path((tmp_path / "path").read_text().strip(), "fw").exists()
+
+
+@pytest.mark.long
+@pytest.mark.release
+@pytest.mark.parametrize(
+    ("job", "platform"), [("macos", "aarch64-apple-darwin"), ("windows", "x86_64-pc-windows-msvc")]
+)
+def test_the_locked_packages_have_wheels_for_the_runner(job: str, platform: str, tmp_path: Path) -> None:
+    locks = set(re.findall(r"requirements/\w+\.txt", _join_commands(job)))
+    assert locks
+    install = [sys.executable, "-m", "uv", "pip", "install", "--dry-run", "--require-hashes", "--only-binary", ":all:"]
+    for python in JOBS[job]["strategy"]["matrix"]["python"]:
+        for lock in locks:
+            target = ["--target", tmp_path, "--python-platform", platform, "--python-version", python]
+            done = subprocess.run([*install, *target, "-r", ROOT / lock], capture_output=True, text=True, timeout=300)
+            assert done.returncode == 0, done.stderr

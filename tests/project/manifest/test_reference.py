@@ -1,0 +1,126 @@
+"""docs/reference/manifest.md says what a project's file may say, and its example means what the page says."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from base64 import b64encode
+from pathlib import Path
+
+import pytest
+
+from factorywager.project.manifest.compiled import ChainItem, Manifest
+from factorywager.project.project import load_project
+from harness.command_line import CommandLine
+from harness.pages.manifest_page import EXAMPLE, PATH, generated
+from harness.parts import require
+
+pytestmark = pytest.mark.external
+
+
+def test_the_tables_are_those_of_the_grammar(request: pytest.FixtureRequest) -> None:
+    made = generated(PATH.read_text())
+    if request.config.getoption("--write-pages"):
+        PATH.write_text(made)
+    else:
+        assert made == PATH.read_text(), "docs/reference/manifest.md differs from the code; --write-pages writes it"
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    """The example, word for word, in a repository that has what it extends."""
+    require("git")
+    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
+    shared, own = command.directory / "shared", command.directory / "services" / "shop"
+    shared.mkdir()
+    (shared / "factorywager.toml").write_text('[project]\nname = "shared"\n[secrets.LOG_LEVEL]\nrequired = false\n')
+    own.mkdir(parents=True)
+    (own / "factorywager.toml").write_text(EXAMPLE)
+    command.directory = own
+    return command
+
+
+def test_the_example_says_what_it_says(shop: CommandLine) -> None:
+    manifest = load_project(str(shop.directory), [], {}, "1.4.0").manifest
+    assert (manifest.project, manifest.services) == ("shop-api", ["shop-api", "shared"])
+    assert manifest.services_of("DB_PASSWORD") == ["shop-api"]
+    password, host, tls, gcp, github = (
+        manifest.declarations[name] for name in ("DB_PASSWORD", "DB_HOST", "TLS_KEY", "GCP_KEY", "GITHUB_TOKEN")
+    )
+    assert (password.entry, password.required, password.secret, password.delivery) == ("db-password", True, True, "run")
+    assert password.chain == [ChainItem("store"), ChainItem("env")]
+    assert (host.secret, host.default, host.type) == (False, "localhost", "host")
+    assert tls.entry == "tls/private-key"
+    assert tls.file == ("tls.key", 0o400, "TLS_KEY")
+    assert gcp.file == ("gcp.json", 0o400, "GOOGLE_APPLICATION_CREDENTIALS")
+    assert github.foreign_entry == "git:https://github.com"
+    assert manifest.scopes == {"web": ["DATABASE_URL", "STRIPE_KEY", "TLS_KEY"], "worker": ["DATABASE_URL"]}
+    assert manifest.origin("DB_HOST", "default") == ["factorywager.toml:36:1"]
+    assert Manifest(json.loads(json.dumps(manifest.document))).declarations["DB_HOST"].table == host.table
+
+
+def _statuses(shop: CommandLine, *arguments: str) -> dict[str, str]:
+    return {each["name"]: each["status"] for each in json.loads(shop("check", "--json", *arguments).out)["variables"]}
+
+
+def _set(shop: CommandLine, entry: str, value: str) -> None:
+    assert shop("set", entry, "--service", "shop-api", stdin=value.encode()).status == 0
+
+
+_PEM = f"-----BEGIN PRIVATE KEY-----\n{b64encode(b'made up').decode()}\n-----END PRIVATE KEY-----\n"
+
+
+@pytest.mark.long
+def test_the_example_does_what_it_says(shop: CommandLine) -> None:
+    assert shop("allow", "--profile", "dev").status == 0  # it reads an entry of git's
+    missing = {
+        "LOG_LEVEL": "missing_optional",
+        "DB_PASSWORD": "would_generate",
+        "DATABASE_URL": "would_generate",
+        "DB_HOST": "defaulted",
+        "STRIPE_KEY": "missing_required",
+        "TLS_KEY": "missing_required",
+        "GCP_KEY": "missing_required",
+        "OTP": "would_ask",
+        "OLD_TOKEN": "missing_optional",
+        "GITHUB_TOKEN": "missing_optional",
+        "GITHUB_APP_KEY": "missing_optional",
+    }
+    assert _statuses(shop, "--profile", "dev") == missing
+    assert _statuses(shop)["DB_PASSWORD"] == "missing_required"
+    assert shop("setup", "DB_PASSWORD", "--profile", "dev").status == 0
+    _set(shop, "stripe-key", "sk_live_" + "a1B2" * 6)
+    _set(shop, "tls/private-key", _PEM)
+    _set(shop, "gcp-key", json.dumps({"prod": {"key": b64encode(b'{"type": "made up"}').decode()}}))
+    _set(shop, "github-app-key", _PEM)
+    assert _statuses(shop, "--profile", "dev")["STRIPE_KEY"] == "invalid"
+    _set(shop, "stripe-key", "sk_test_" + "a1B2" * 6)
+    assert shop("check", "--profile", "dev").status == 0
+    web = 'echo "${GCP_KEY-no}${GOOGLE_APPLICATION_CREDENTIALS-no} $DATABASE_URL"; cat "$TLS_KEY"'
+    done = shop("run", "--profile", "dev", "--scope", "web", "--", "sh", "-c", web)
+    first, _, key = done.out.decode().partition("\n")
+    assert first.startswith("nono postgresql://app:"), done.err
+    assert first.endswith("@localhost:5432/shop")
+    assert key == _PEM
+
+
+def test_the_example_in_production(shop: CommandLine) -> None:
+    assert shop("check", "--profile", "prod").status == 2  # nobody says why
+    found = _statuses(shop, "--profile", "prod", "--reason", "a test")
+    assert found["DB_PASSWORD"] == "failed"  # no package brings `openbao`, which may have it
+    shop.env |= {"DB_HOST": "db.internal", "DB_PASSWORD": "made-up-and-long-enough"}
+    line = ("run", "--profile", "prod", "--reason", "a test", "--only", "DATABASE_URL", "printenv", "DATABASE_URL")
+    assert shop(*line).out == b"postgresql://app:made-up-and-long-enough@db.internal:5432/shop\n"
+
+
+def test_a_sealed_file_of_the_example(shop: CommandLine) -> None:
+    age, keygen = require("age", "age-keygen")
+    key = shop.directory / "key.txt"
+    subprocess.run([keygen, "-o", key], check=True, capture_output=True, timeout=60)
+    subprocess.run(
+        [age, "-e", "-i", key, "-o", shop.directory / "team.env.age"], input=b"OLD_TOKEN=x\n", check=True, timeout=60
+    )
+    _set(shop, "age-identity", key.read_text())
+    own = Path(shop.directory, "factorywager.local.toml")
+    own.write_text('[secrets.OLD_TOKEN]\nchain = ["team"]\n')
+    assert shop("run", "--only", "OLD_TOKEN", "printenv", "OLD_TOKEN").out == b"x\n"

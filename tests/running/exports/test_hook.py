@@ -1,0 +1,336 @@
+"""A real shell loads a project's values in its directory, and gives everything back outside of it."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from base64 import urlsafe_b64decode
+from pathlib import Path
+
+import pytest
+
+from factorywager.model.settings import HOOK_STATE
+from factorywager.testing.waiting import eventually
+from harness.command_line import CommandLine
+from harness.parts import require
+from harness.servers.raw_service import BUN_SCHEMA
+from harness.stores import enter_bus
+from harness.terminal import Terminal
+from harness.writers import nushell
+
+pytestmark = pytest.mark.external
+
+_VALUE = "it's made up: $x"
+_FILE = """[project]
+name = "com.example.p"
+[secrets.A]
+deliver = "shell"
+[secrets.B]
+secret = false
+default = "b"
+"""
+
+# How each shell runs what it runs at its prompt, and what says whether a variable is set.
+_START = {
+    "bash": (["--norc", "--noprofile"], 'eval "$({fw} hook bash)"\nprompt() {{ eval "$PROMPT_COMMAND"; }}\n'),
+    "zsh": (["-f"], 'eval "$({fw} hook zsh)"\nprompt() {{ _factorywager_hook; }}\n'),
+    "fish": (["--no-config"], "{fw} hook fish | source\nfunction prompt; emit fish_prompt; end\n"),
+    "nushell": (["--no-config-file"], "source hook.nu\ndef --env prompt [] {{ _factorywager_hook }}\n"),
+}
+
+_SHOW = {
+    "fish": """function show
+  set -q A; and set -l a $A; or set -l a unset
+  set -q B; and set -l b $B; or set -l b unset
+  echo "A=$a B=$b"
+end
+""",
+    "nushell": "def show [] { print $\"A=($env.A? | default 'unset') B=($env.B? | default 'unset')\" }\n",
+}
+_SHOW_POSIX = 'show() { echo "A=${A-unset} B=${B-unset}"; }\n'
+# Nushell's words for what the scripts below say
+_IN_NUSHELL = {"2> ": "e> ", " >> ": " o>> ", "echo ": "^echo "}
+
+
+@pytest.fixture(params=list(_START))
+def shell(request: pytest.FixtureRequest) -> str:
+    _path(request.param)
+    return str(request.param)
+
+
+def _path(shell: str) -> str:
+    return nushell() if shell == "nushell" else require(shell)[0]
+
+
+@pytest.fixture
+def project(command: CommandLine) -> Path:
+    directory = command.directory / "work" / "p"
+    (directory / "sub").mkdir(parents=True)
+    (directory / "factorywager.toml").write_text(_FILE)
+    assert command("set", "--service", "com.example.p", "a", stdin=_VALUE.encode()).status == 0
+    return directory
+
+
+def _run(shell: str, command: CommandLine, script: str, *, status: int = 0) -> tuple[list[str], str]:
+    """The output of a shell that evaluates the hook and then a script; ``show`` prints A and whether B is set."""
+    flags, start = _START[shell]
+    program = Path(sys.executable).with_name("fw")
+    show = _SHOW.get(shell, _SHOW_POSIX)
+    if shell == "nushell":
+        (command.directory / "hook.nu").write_bytes(command("hook", "nushell").out)
+        for word, other in _IN_NUSHELL.items():
+            script = script.replace(word, other)
+    done = subprocess.run(
+        [_path(shell), *flags, "-c", start.format(fw=program) + show + script.replace("FW", str(program))],
+        cwd=command.directory, env=command.env, capture_output=True, text=True, timeout=120,
+    )  # fmt: skip
+    assert done.returncode == status, done.stderr
+    return done.stdout.splitlines(), done.stderr
+
+
+def _set(shell: str, text: str) -> str:
+    return {"fish": f"set -gx A {text}", "nushell": f"$env.A = '{text}'"}.get(shell, f"export A={text}")
+
+
+@pytest.mark.long
+def test_values_come_and_go_with_the_directory(shell: str, command: CommandLine, project: Path) -> None:
+    script = f"""{_set(shell, "before")}
+prompt; show
+cd work/p; FW allow 2> /dev/null; prompt; show
+cd sub; prompt; show
+cd ../../..; prompt; show
+"""
+    shown, errors = _run(shell, command, script)
+    assert shown == ["A=before B=unset", f"A={_VALUE} B=unset", f"A={_VALUE} B=unset", "A=before B=unset"]
+    said = errors.splitlines()[shell in ("zsh", "fish") :]  # these ask on cd, before the project is allowed
+    assert said == ["factorywager: loaded A", "factorywager: unloaded A"]  # once for each change
+
+
+def test_a_home_that_cannot_be_written_matters_only_in_a_project(command: CommandLine, project: Path) -> None:
+    command.env.update(HOME="/proc/none", XDG_STATE_HOME="/proc/none")
+    _, errors = _run("bash", command, "prompt; cd work; prompt; cd p; prompt; cd /; prompt")
+    assert [line.partition(":")[0] for line in errors.splitlines()] == ["error"], errors
+
+
+_NESTED = {  # starts the shell again, with its hook; `{fw}`, `show` and `prompt` are as in the outer one
+    "bash": "bash --norc --noprofile -c '{inner}'\n",
+    "zsh": "zsh -f -c '{inner}'\n",
+    "fish": "fish --no-config -c '{inner}'\n",
+    "nushell": "^{nu} --no-config-file -c r#'{inner}'#\n",
+}
+
+
+@pytest.mark.long
+def test_the_former_value_comes_back_in_a_shell_within_the_project(
+    shell: str, command: CommandLine, project: Path
+) -> None:
+    program = str(Path(sys.executable).with_name("fw"))
+    start = _START[shell][1].format(fw=program) + _SHOW.get(shell, _SHOW_POSIX)
+    if shell == "nushell":
+        start = start.replace("source hook.nu", f"source {command.directory}/hook.nu")
+    inner = f"{start}prompt; show\ncd ../..; prompt; show\n".replace("'", "'\\''" if shell != "nushell" else "'")
+    if shell == "fish":
+        inner = inner.replace("'\\''", "\\'")
+    nested = _NESTED[shell].replace("{inner}", inner).replace("{nu}", _path(shell) if shell == "nushell" else "")
+    script = f"""{_set(shell, "mine")}
+cd work/p; FW allow 2> /dev/null; prompt
+{nested}"""
+    assert _run(shell, command, script)[0] == [f"A={_VALUE} B=unset", "A=mine B=unset"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
+def test_a_variable_that_no_program_got_stays_the_shells_own(shell: str, command: CommandLine, project: Path) -> None:
+    own = "set -g A mine" if shell == "fish" else "A=mine"
+    warns = "setopt warn_create_global\n" if shell == "zsh" else ""
+    script = f"""{warns}{own}; cd work/p; FW allow 2> /dev/null; prompt; show
+cd ../..; prompt; show; env | grep ^A=
+true
+"""
+    shown, errors = _run(shell, command, script)
+    assert shown == [f"A={_VALUE} B=unset", "A=mine B=unset"]
+    assert "global" not in errors
+
+
+def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, project: Path) -> None:
+    with (project / "factorywager.toml").open("a") as file:
+        file.write('[secrets.UID]\nsecret = false\ndefault = "1"\ndeliver = "shell"\n')
+    shown, errors = _run("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
+    assert shown == [f"A={_VALUE} B=unset", str(os.getuid())]
+    assert errors.count("skipped UID because the shell reserves this name") == 1
+
+
+@pytest.mark.long
+def test_nothing_loads_before_it_is_allowed_nor_after_a_change(shell: str, command: CommandLine, project: Path) -> None:
+    script = """cd work/p; prompt; show
+prompt; prompt
+FW allow 2> /dev/null; prompt; show
+echo '[secrets.C]' >> factorywager.toml; prompt; show
+FW deny 2> /dev/null; prompt; show
+"""
+    shown, errors = _run(shell, command, script)
+    assert shown == ["A=unset B=unset", f"A={_VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
+    assert errors.count("not trusted yet") == 2  # once at the beginning, however many prompts follow; once after deny
+    assert errors.count("has changed since you trusted it") == 1
+
+
+@pytest.mark.long
+def test_a_new_value_is_there_at_the_next_prompt(shell: str, command: CommandLine, project: Path) -> None:
+    script = """cd work/p; FW allow 2> /dev/null; prompt; show
+echo new | FW set --quiet --service com.example.p a; prompt; show
+prompt; cd ../..; prompt; show
+"""
+    assert _run(shell, command, script)[0] == [f"A={_VALUE} B=unset", "A=new B=unset", "A=unset B=unset"]
+
+
+@pytest.mark.long
+def test_a_new_value_in_a_file_is_there_at_the_next_prompt(command: CommandLine, project: Path) -> None:
+    source = '[sources.dotenv]\nkind = "file"\npath = ".env"\n[secrets.A]\nchain = ["dotenv"]\ndeliver = "shell"\n'
+    (project / "factorywager.toml").write_text(f'[project]\nname = "com.example.p"\n{source}')
+    (project / ".env").write_text("A=one\n")
+    script = """cd work/p; FW allow 2> /dev/null; prompt; show
+echo A=two > .env; touch -d '+2 seconds' .env; prompt; show
+"""
+    assert _run("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
+
+
+@pytest.mark.long
+def test_values_are_there_at_the_next_prompt_once_the_vault_is_open(command: CommandLine, project: Path) -> None:
+    phrase = command.directory / "phrase"
+    phrase.touch(0o600)
+    phrase.write_text("made up of several words\n")
+    given = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
+    assert command("vault", "rekey", "--mode", "passphrase", env=given).status == 0
+    script = f"""cd work/p; FW allow 2> /dev/null; prompt; show
+FACTORYWAGER_VAULT_PASSPHRASE_FILE={phrase} FW vault unlock --for 5m 2> /dev/null; prompt; show
+"""
+    try:
+        assert _run("bash", command, script)[0] == ["A=unset B=unset", f"A={_VALUE} B=unset"]
+    finally:
+        assert command("vault", "lock").status == 0
+
+
+@pytest.mark.long
+def test_what_the_user_changes_meanwhile_is_his(shell: str, command: CommandLine, project: Path) -> None:
+    script = f"""cd work/p; FW allow 2> /dev/null; prompt
+{_set(shell, "mine")}
+cd ..; prompt; show
+"""
+    assert _run(shell, command, script)[0] == ["A=mine B=unset"]
+
+
+def test_a_mistake_in_the_file_is_reported_once_and_breaks_no_prompt(
+    shell: str, command: CommandLine, project: Path
+) -> None:
+    (project / "factorywager.toml").write_text("nonsense = 1\n")
+    _, errors = _run(shell, command, "cd work/p; prompt; prompt; prompt\n")
+    assert errors.count("factorywager.toml:1:1: unknown key 'nonsense'") == 1
+
+
+@pytest.mark.long
+def test_direnv_loads_and_gives_back(command: CommandLine, project: Path) -> None:
+    (direnv,) = require("direnv")
+    home = Path(command.env["HOME"])
+    (home / ".config/direnv/lib").mkdir(parents=True)
+    fw = str(Path(sys.executable).with_name("fw"))
+    env = {name: value for name, value in command.env.items() if not name.startswith("XDG_CONFIG")}
+    (project / ".envrc").write_text("use factorywager\n")
+
+    def run(*words: str, cwd: Path = project) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(words, cwd=cwd, env=env, capture_output=True, text=True, timeout=60, check=False)
+
+    (home / ".config/direnv/lib/factorywager.sh").write_text(run(fw, "hook", "direnv").stdout)
+    assert run(direnv, "allow").returncode == 0
+    assert "not trusted yet" in run(direnv, "exec", ".", "true").stderr
+    assert run(fw, "allow").returncode == 0
+    assert run(direnv, "exec", ".", "printenv", "A").stdout == f"{_VALUE}\n"
+    assert run(direnv, "exec", ".", "printenv", "B").stdout == ""  # `deliver` does not let it into a shell
+    watched = run(direnv, "exec", ".", "sh", "-c", "direnv status").stdout
+    assert "factorywager.toml" in watched
+
+
+@pytest.mark.long
+def test_what_another_program_changes_is_there_at_the_next_prompt(
+    request: pytest.FixtureRequest, command: CommandLine
+) -> None:
+    (program,) = require("secret-tool")
+    daemon = enter_bus(request.getfixturevalue)
+    command.env |= {
+        "DBUS_SESSION_BUS_ADDRESS": daemon.bus.address,
+        "FACTORYWAGER_STORE": "secret-service",
+        "XDG_DATA_HOME": str(daemon.bus.home / ".local/share"),
+    }
+    directory = command.directory / "work"
+    directory.mkdir()
+    (directory / "factorywager.toml").write_text(_FILE.replace("com.example.p", "com.example.hook"))
+    script = f"""cd work; echo -n one | FW set --quiet --service com.example.hook a; FW allow 2> /dev/null; prompt; show
+echo -n two | {program} store --label=x xdg:schema {BUN_SCHEMA} service com.example.hook account a; prompt; show
+"""
+    assert _run("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
+
+
+def test_the_state_holds_no_value(command: CommandLine, project: Path) -> None:
+    shown, _ = _run(
+        "bash", command, f"export A=mine; cd work/p; FW allow 2> /dev/null; prompt; printenv {HOOK_STATE}; printenv\n"
+    )
+    state = urlsafe_b64decode(shown[0])
+    assert b'"A"' in state
+    assert _VALUE.encode() not in state
+    assert b"mine" not in state
+    assert sum(_VALUE in line for line in shown[1:]) == 1  # the variable itself
+    key = Path(os.environ["HOME"], ".local/state/factorywager/hook/key")
+    assert key.stat().st_mode & 0o077 == 0
+
+
+_AT_TERMINAL = {
+    "bash": ["--norc", "--noprofile", "--noediting"],
+    "zsh": ["-f", "+Z"],
+    "fish": ["--no-config", "--interactive"],
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("shell", _AT_TERMINAL)
+def test_ctrl_c_leaves_no_other_project_s_values(shell: str, command: CommandLine, project: Path) -> None:
+    slow = command.directory / "slow"
+    slow.mkdir()
+    source = '[sources.slow]\nkind = "command"\ncommand = ["sh", "-c", "touch asked; exec sleep 1000"]\n'
+    declared = '[secrets.C]\nchain = ["slow"]\ndeliver = "shell"\n'
+    (slow / "factorywager.toml").write_text(f'[project]\nname = "com.example.slow"\n{source}{declared}')
+    program = Path(sys.executable).with_name("fw")
+    for directory in (project, slow):
+        subprocess.run([program, "allow"], cwd=directory, env=command.env, capture_output=True, check=True, timeout=60)
+    at = Terminal(
+        [_path(shell), *_AT_TERMINAL[shell]], env={**command.env, "TERM": "dumb"}, directory=command.directory
+    )
+    start = f"{program} hook fish | source" if shell == "fish" else f'eval "$({program} hook {shell})"'
+    at.type(f"{start}\n")
+    at.type("cd work/p\n")
+    at.expect("loaded A")
+    at.type("cd ../../slow\n")
+    eventually((slow / "asked").exists, "the source is asked")
+    at.type("\x03")
+    at.expect("unloaded A")
+    at.type("printenv A || echo no''ne; exit\n" if shell != "fish" else "printenv A; or echo no''ne; exit\n")
+    at.expect("none")
+    at.end()
+
+
+def test_an_exported_prompt_is_quiet_in_a_shell_without_the_hook(command: CommandLine) -> None:
+    (bash,) = require("bash")
+    command.env["PROMPT_COMMAND"] = "echo mine"
+    inner = f"""{bash} --norc --noprofile -c 'eval "$PROMPT_COMMAND"'"""
+    assert _run("bash", command, f"prompt; {inner}\n") == (["mine", "mine"], "")
+
+
+def test_another_prompt_asks_nothing(command: CommandLine, project: Path) -> None:
+    """The shell starts the program only after something has changed."""
+    script = """cd work/p; FW allow 2> /dev/null; prompt
+eval() { echo asked; }; _factorywager_hook; _factorywager_hook; show
+"""
+    shown, errors = _run(
+        "bash", command, script.replace("PATH=/nonexistent", "_factorywager_program() { echo asked; }")
+    )
+    assert shown == [f"A={_VALUE} B=unset"]
+    assert errors == "factorywager: loaded A\n"

@@ -1,0 +1,100 @@
+"""One command loads an imported project into a real shell, and without it the hook is silent."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.parts import require
+from migration.importing.workshop import OTHER, SECRET, find_reference, import_files, read, write
+
+pytestmark = pytest.mark.external
+
+_FW = str(Path(sys.executable).with_name("fw"))
+_START = {
+    "bash": (["--norc"], 'eval "$(FW hook bash)"; prompt() { eval "$PROMPT_COMMAND"; }\n'),
+    "zsh": (["-f"], 'eval "$(FW hook zsh)"; prompt() { _factorywager_hook; }\n'),
+    "fish": (["--no-config"], "FW hook fish | source; function prompt; emit fish_prompt; end\n"),
+}
+_SHOW = """prompt; sh -c 'echo "$API_TOKEN/$PORT"'\n"""
+_FILES = {".env": f"API_TOKEN={SECRET}\nPORT=3000\nSHLVL=7\nPS2=evil\n"}
+
+
+def _run(command: CommandLine, *argv: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        argv, cwd=command.directory, env=command.env, capture_output=True, text=True, timeout=120, check=True
+    )
+
+
+def _run_shell(command: CommandLine, shell: str, script: str) -> subprocess.CompletedProcess[str]:
+    flags, start = _START[shell]
+    return _run(command, *require(shell), *flags, "-c", (start + script).replace("FW", _FW))
+
+
+@pytest.mark.parametrize("shell", ["bash", *(pytest.param(each, marks=pytest.mark.long) for each in ("zsh", "fish"))])
+def test_allow_shell_loads_what_run_passes_until_deny(command: CommandLine, shell: str) -> None:
+    import_files(command, _FILES)
+    manifest = read(command, "factorywager.toml")
+    done = _run_shell(command, shell, f"{_SHOW}FW allow --shell --quiet; {_SHOW}FW deny --quiet; {_SHOW}")
+    assert done.stdout.splitlines() == ["/", f"{SECRET}/3000", "/"]
+    assert done.stderr.splitlines() == [f"factorywager: {what} API_TOKEN, PORT" for what in ("loaded", "unloaded")]
+    assert read(command, "factorywager.toml") == manifest
+
+
+@pytest.mark.long
+def test_the_choice_lasts_but_a_changed_manifest_needs_allow(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    command("allow", "--shell")
+    command("set", "NEW_TOKEN", stdin=b"made-up")
+    script = f"{_SHOW}echo '[secrets.C]' >> factorywager.toml; {_SHOW}FW allow; {_SHOW}"
+    assert _run_shell(command, "bash", script).stdout.splitlines() == [f"{SECRET}/3000", "/", f"{SECRET}/3000"]
+
+
+@pytest.mark.long
+def test_a_new_test_file_is_noticed_at_the_next_prompt(command: CommandLine) -> None:
+    import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}echo PORT=4000 > .env.test; {_SHOW}")
+    assert done.stdout.splitlines() == [f"{SECRET}/3000", f"{SECRET}/"]
+
+
+@pytest.mark.long
+def test_a_new_test_file_with_the_secret_keeps_its_own_value(command: CommandLine) -> None:
+    import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN=dummy > .env.test; {_SHOW}{_SHOW}env")
+    assert done.stdout.splitlines()[:3] == [f"{SECRET}/3000", "/3000", "/3000"]
+    assert f"{find_reference(command, '.env', 'API_TOKEN')}={SECRET}" in done.stdout.splitlines()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("value", ["", "dummy"])
+def test_an_edited_line_wins_at_the_next_prompt(command: CommandLine, value: str) -> None:
+    import_files(command, _FILES)
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN={value} >> .env; prompt; printenv API_TOKEN")
+    assert done.stdout.splitlines() == [f"{SECRET}/3000", value]
+
+
+@pytest.mark.long
+def test_one_command_covers_the_apps_of_a_monorepo(command: CommandLine) -> None:
+    _run(command, *require("git"), "init", "-q")
+    files = {".env": f"DB_PASSWORD={OTHER}\n", "web/.env": f"API_TOKEN={SECRET}\n"}
+    import_files(command, files, *files)
+    assert "web" in command("allow", "--shell").err
+    assert _run_shell(command, "bash", f"{_SHOW}cd web; {_SHOW}").stdout.splitlines() == [f"{SECRET}/"] * 2
+
+
+@pytest.mark.long
+def test_direnv_names_the_one_command(command: CommandLine) -> None:
+    (direnv,) = require("direnv")
+    import_files(command, _FILES)
+    write(command, {".envrc": f'eval "$({_FW} hook direnv)"\nuse factorywager\n'})
+    _run(command, direnv, "allow")
+    assert "run `fw allow --shell`" in _run(command, direnv, "exec", ".", "true").stderr
+    command("allow", "--shell")
+    assert _run(command, direnv, "exec", ".", "printenv", "API_TOKEN", "PORT").stdout.split() == [SECRET, "3000"]

@@ -1,0 +1,182 @@
+"""A value that `fw` has delivered is not the caller's own."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.model.settings import DELIVERED
+from harness.command_line import CommandLine
+from migration.importing.workshop import NEXT, write
+
+pytestmark = pytest.mark.external
+
+SHOP, BLOG, NEW = (f"postgres://app:{each}-Pw-7Qx2Lm9Rt@db/app" for each in ("shop", "blog", "new"))
+SHOW = "printenv DATABASE_URL"
+
+
+@pytest.fixture
+def projects(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> CommandLine:
+    """Two imported projects, and `fw` as a program that nested shells find."""
+    program = tmp_path_factory.mktemp("bin") / "fw"
+    program.write_text(f'#!/bin/sh\nexec "{sys.executable}" -m factorywager "$@"\n')
+    program.chmod(0o755)
+    command.env["PATH"] = f"{program.parent}{os.pathsep}{command.env['PATH']}"
+    top = command.directory
+    for name, url, port in (("shop", SHOP, 3000), ("blog", BLOG, 4000)):
+        write(command, {f"{name}/.env": f"DATABASE_URL={url}\nPORT={port}\n"})
+        command.directory = top / name
+        assert command("import").status == 0
+        command.directory = top
+    command.directory = top / "shop"
+    return command
+
+
+def enter(command: CommandLine, *options: str, env: dict[str, str] | None = None) -> None:
+    """Continue in the environment of `fw run -- bash`."""
+    done = command("run", *options, "--", "env", "-0", env=env)
+    assert done.status == 0, done.err
+    command.env |= dict(each.split("=", 1) for each in done.out.decode().split("\0") if each)
+
+
+def move(command: CommandLine, name: str) -> None:
+    command.directory = command.directory.parent / name
+
+
+def show(command: CommandLine, *options: str, env: dict[str, str] | None = None) -> str:
+    return command("run", *options, "--", *SHOW.split(), env=env).out.decode().strip()
+
+
+def test_another_project_gets_its_own_values(projects: CommandLine) -> None:
+    enter(projects)
+    move(projects, "blog")
+    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
+    assert show(projects, env={"DATABASE_URL": "mine"}) == "mine"
+    assert projects("delete", "DATABASE_URL").status == 0
+    lines = ("run -- true", "check", "export --secrets", "get DATABASE_URL")
+    assert [projects(*line.split()).status for line in lines] == [3] * 4
+
+
+def test_a_variable_that_is_left_to_the_loader_is_removed(projects: CommandLine) -> None:
+    enter(projects)
+    write(projects, {f"../wiki/{name}": text for name, text in NEXT.items()})
+    write(projects, {"../wiki/.env": f"DATABASE_URL={NEW}\nPORT=1\n", "../wiki/.env.test": "DATABASE_URL=a\nPORT=2\n"})
+    move(projects, "wiki")
+    assert projects("import").status == 0
+    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out == b""
+
+
+def test_the_same_project_follows_the_store(projects: CommandLine) -> None:
+    enter(projects)
+    assert projects("set", "DATABASE_URL", stdin=NEW.encode()).status == 0
+    assert show(projects) == NEW
+    assert projects("delete", "DATABASE_URL").status == 0
+    assert projects("run", "--", "true").status == 3
+
+
+def test_a_value_that_passes_through_another_run_stays_replaceable(projects: CommandLine) -> None:
+    enter(projects)
+    move(projects, ".")
+    enter(projects)
+    assert projects.env["DATABASE_URL"] == SHOP
+    projects.directory /= "blog"
+    assert show(projects) == BLOG
+
+
+def test_the_callers_value_stays_the_callers(projects: CommandLine) -> None:
+    enter(projects, env={"DATABASE_URL": "of-ci"})
+    move(projects, "blog")
+    assert show(projects) == "of-ci"
+
+
+def test_what_the_user_chose_for_the_outer_run_stays(projects: CommandLine) -> None:
+    write(projects, {".env.staging": f"DATABASE_URL={NEW}\n", "extra": "PORT=9\n"})
+    assert projects("import", ".env.staging").status == 0
+    enter(projects, "--profile", "staging", "--env-file", "extra")
+    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [NEW, "9"]
+    assert show(projects, "--profile", "default") == SHOP
+    move(projects, "blog")
+    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
+
+
+def test_the_outer_value_stands_in_where_the_store_is_out_of_reach(projects: CommandLine, tmp_path: Path) -> None:
+    enter(projects)
+    unreachable = {"FACTORYWAGER_STORE": "secret-service", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={tmp_path}/none"}
+    done = projects("run", "--", *SHOW.split(), env=unreachable)
+    assert (done.out.decode().strip(), "an outer `fw run`" in done.err) == (SHOP, True)
+    move(projects, "blog")
+    assert show(projects, env=unreachable) == ""
+
+
+def test_in_a_container_the_values_are_the_callers(projects: CommandLine, tmp_path: Path) -> None:
+    enter(projects)
+    names = ("HOME", "XDG_STATE_HOME", "XDG_DATA_HOME", "FACTORYWAGER_HOME", "TMPDIR")
+    assert show(projects, env={name: str(tmp_path / "container") for name in names}) == SHOP
+
+
+def test_without_a_writable_home(projects: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
+    enter(projects, env={"XDG_STATE_HOME": "/proc/none", "TMPDIR": str(tmp_path_factory.mktemp("temporary"))})
+    move(projects, "blog")
+    assert show(projects) == BLOG
+
+
+def test_the_record_depends_on_the_users_key(projects: CommandLine, tmp_path: Path) -> None:
+    records = [
+        projects("run", "--", "printenv", DELIVERED, env={"XDG_STATE_HOME": str(tmp_path / name)}).out.rpartition(b".")[
+            2
+        ]
+        for name in ("a", "a", "b")
+    ]
+    assert records[0] == records[1] != records[2]
+
+
+@pytest.mark.parametrize("words", ["export --secrets", "hook bash --update", "hook direnv --update"])
+def test_a_shell_that_has_loaded_the_values(projects: CommandLine, words: str) -> None:
+    manifest = projects.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("DATABASE_URL = {}", 'DATABASE_URL = { deliver = "shell" }'))
+    assert projects("allow").status == 0
+    write(projects, {"script": f'watch_file() {{ :; }}; eval "$(fw {words})"; {SHOW}; cd ../blog; fw run -- {SHOW}'})
+    assert projects.shell("bash script").out.decode().split() == [SHOP, BLOG]
+
+
+@pytest.mark.parametrize(
+    "call", ["factorywager.load()", "from factorywager.contrib.dotenv import load_dotenv; load_dotenv('.env')"]
+)
+def test_the_library_replaces_and_records(projects: CommandLine, call: str) -> None:
+    show_both = "printenv DATABASE_URL PORT"
+    program = f"import os, factorywager\n{call}\nos.system('{show_both}; cd ../shop; fw run -- {show_both}')"
+    enter(projects)
+    move(projects, "blog")
+    write(projects, {"app.py": program})
+    done = projects.shell(f'"{sys.executable}" app.py')
+    assert done.out.decode().split() == [BLOG, "4000", SHOP, "3000"], done.err
+
+
+def test_explain_and_check_name_the_source_that_run_uses(projects: CommandLine) -> None:
+    def find_sources(**env: str) -> set[str]:
+        checked = json.loads(projects("check", "--json", env=env).out)["variables"][0]
+        return {checked["source"], json.loads(projects("explain", "DATABASE_URL", "--json", env=env).out)["source"]}
+
+    assert find_sources(DATABASE_URL="mine") == {"env ($DATABASE_URL)"}
+    assert b"database-url): not used here" in projects("explain", "DATABASE_URL", env={"DATABASE_URL": "mine"}).out
+    assert projects("explain", "PORT").out.startswith(b"PORT comes from .env:4.")
+    manifest = projects.directory / "factorywager.toml"
+    manifest.write_text(
+        manifest.read_text().replace("loaders = []", "").replace("[dotenv]", '[dotenv]\nloaders = ["bun"]')
+    )
+    write(projects, {".env": f"DATABASE_URL={NEW}\n"})
+    assert find_sources() == {str(projects.directory / ".env")}
+    assert projects("delete", "DATABASE_URL").status == 0
+    write(projects, {".env": "DATABASE_URL='postgres://app:pa$$word@db/app'\n"})
+    assert projects("check").status == projects("run", "--", "true").status == 0
+
+
+def test_export_all_has_the_team_files_secrets(command: CommandLine) -> None:
+    write(command, {".env": f"DATABASE_URL={SHOP}\n"})
+    assert [command(*line.split()).status for line in ("team init me", "import --store team")] == [0, 0]
+    done = command("export", "--all", "--format", "bitwarden")
+    assert (done.status, SHOP.encode() in done.out) == (0, True), done.err

@@ -1,0 +1,258 @@
+"""A project's declarations under `run`: what the command gets, what it may not see, and files that vanish with it."""
+
+from __future__ import annotations
+
+import os
+import random
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.behaviours import line, lives
+from harness.command_line import CommandLine
+from harness.parts import require
+from harness.plugin.repeats import often
+from harness.process import PATIENCE, eventually
+
+pytestmark = pytest.mark.external
+
+TOKEN, KEY = "made_up_7Qb2aZ93kQ", "made_up_key_\nof_two_lines_4Xd"
+
+_FILE = """
+[project]
+name = "com.example.shop"
+[secrets.API_TOKEN]
+[secrets.DB_HOST]
+secret = false
+default = "localhost"
+[secrets.BOOTSTRAP]
+deliver = "never"
+required = false
+[secrets.BY_NAME]
+deliver = "get"
+required = false
+[scopes]
+web = ["DB_HOST"]
+[commands]
+show = { run = ["sh", "-c", 'echo "$DB_HOST,$API_TOKEN,$1"', "sh"], scope = "web" }
+hidden = { run = ["printenv", "API_TOKEN"], mask = true }
+watched = { run = ["true"], watch = "restart" }
+"""
+_WITH_KEY = _FILE + '[secrets.TLS_KEY]\nas = { file = "tls.key", mode = "0400" }\n'
+_SHOW = ("sh", "-c", 'echo "$API_TOKEN,$DB_HOST,$BOOTSTRAP,$BY_NAME"')
+
+
+@pytest.fixture
+def project(command: CommandLine) -> CommandLine:
+    require("git")
+    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
+    (command.directory / "factorywager.toml").write_text(_FILE)
+    for name, value in (("api-token", TOKEN), ("tls-key", KEY)):
+        assert command("set", "--service", "com.example.shop", name, stdin=value.encode()).status == 0
+    return command
+
+
+def test_a_command_gets_what_is_delivered_to_it_and_nothing_else(project: CommandLine) -> None:
+    outer = {"BOOTSTRAP": "b", "BY_NAME": "n", "DB_HOST": "db.example.com"}
+    assert project("run", *_SHOW, env=outer).out.decode() == f"{TOKEN},db.example.com,,\n"
+    assert project("run", *_SHOW).out.decode() == f"{TOKEN},localhost,,\n"
+
+
+@pytest.mark.parametrize("option", [("--scope", "web"), ("--only", "DB_HOST"), ("--except", "API_TOKEN")])
+def test_what_is_out_of_scope_is_gone_even_if_the_caller_has_it(project: CommandLine, option: tuple[str, str]) -> None:
+    done = project("run", *option, *_SHOW, env={"API_TOKEN": "outer"})
+    assert (done.out, done.status) == (b",localhost,,\n", 0), done.err
+
+
+def test_a_file_of_variables_sets_nothing_that_is_declared(project: CommandLine) -> None:
+    (project.directory / ".env").write_text("DB_HOST=other\nBOOTSTRAP=b\nPLAIN=plain\n")
+    done = project("run", "--env-file", ".env", "sh", "-c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"')
+    assert done.out == b"localhost,,plain\n"
+    assert "ignoring BOOTSTRAP, DB_HOST from --env-file" in done.err
+
+
+@pytest.mark.parametrize("name", ["TLS_KEY", "TLS_KEY_FILE"])
+def test_a_value_in_a_file_has_the_name_of_its_variable_too(project: CommandLine, name: str) -> None:
+    said = _FILE + '[secrets.TLS_KEY]\nas = { file = "tls.key", variable = "TLS_KEY_FILE" }\n'
+    (project.directory / "factorywager.toml").write_text(said)
+    show = ("sh", "-c", 'echo "$API_TOKEN,$TLS_KEY,$(head -c 5 "$TLS_KEY_FILE")"')
+    done = project("run", "--only", name, *show)
+    assert (done.out.decode(), done.err) == (f",,{KEY[:5]}\n", "")
+    done = project("run", "--except", name, *show, env={"TLS_KEY_FILE": "/dev/null"})
+    assert done.out.decode() == f"{TOKEN},,\n", done.err
+
+
+@pytest.mark.long
+def test_output_that_is_lost_behind_the_mask_is_no_success(project: CommandLine) -> None:
+    for end, status in (("", 1), ("; exit 7", 7)):
+        done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full")
+        assert (done.status, "cannot write to file descriptor 1" in done.err) == (status, True)
+
+
+@pytest.mark.parametrize("option", ["--only", "--except"])
+def test_a_declaration_without_a_value_may_be_named(project: CommandLine, option: str) -> None:
+    with (project.directory / "factorywager.toml").open("a") as file:
+        file.write("[secrets.MAYBE]\nrequired = false\n")
+    done = project("run", option, "MAYBE", "printenv", "MAYBE")
+    assert (done.status, done.err) == (1, "")
+
+
+def test_what_is_missing_starts_nothing(project: CommandLine) -> None:
+    assert project("delete", "--service", "com.example.shop", "api-token", "--yes").status == 0
+    done = project("run", "touch", "started")
+    assert done.status == 3
+    assert "API_TOKEN" in done.err
+    assert not (project.directory / "started").exists()
+
+
+def test_a_named_command_runs_once_its_project_is_allowed(project: CommandLine) -> None:
+    refused = project("run", "@show", "word")
+    assert (refused.status, refused.out) == (4, b"")
+    assert project("allow").status == 0
+    assert project("run", "@show", "word").out == b"localhost,,word\n"
+    assert project("run", "@hidden").out == b"[masked:API_TOKEN]\n"
+    unknown = project("run", "@nothing")
+    assert unknown.status == 2
+    assert "use one of: @show, @hidden" in unknown.err
+    assert "hint: did you mean @show?" in project("run", "@shwo").err
+    assert project("run", "@watched").status == 0
+
+
+def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
+    manifest = _FILE.replace(
+        "[secrets.API_TOKEN]", '[profiles]\nprod = { inherits = ["default"], reason = "required" }\n[secrets.API_TOKEN]'
+    )
+    (project.directory / "factorywager.toml").write_text(manifest)
+    assert project("run", "true").status == 0
+    for words in (["run", "touch", "started"], ["export", "--secrets"], ["check"]):
+        refused = project(words[0], "--profile", "prod", *words[1:])
+        assert (refused.status, refused.out) == (2, b""), words
+        assert "a reason is required" in refused.err
+    assert not (project.directory / "started").exists()
+    given = project("run", "--profile", "prod", "--reason", "ticket 7", "printenv", "API_TOKEN")
+    assert given.out.decode() == f"{TOKEN}\n"
+    assert project("run", "--profile", "prod", "true", env={"FACTORYWAGER_REASON": " "}).status == 2
+    assert project("run", "--profile", "prod", "true", env={"FACTORYWAGER_REASON": "deploy"}).status == 0
+
+
+def test_without_a_project_nothing_of_one_can_be_asked_for(command: CommandLine) -> None:
+    for words in (["--scope", "web", "true"], ["--profile", "dev", "true"], ["@web"]):
+        assert command("run", *words).status == 3
+
+
+# --- values as files ------------------------------------------------------------------------
+
+
+@pytest.fixture
+def with_key(project: CommandLine) -> CommandLine:
+    (project.directory / "factorywager.toml").write_text(_WITH_KEY)
+    return project
+
+
+@pytest.mark.parametrize("where", ["memory", "folder"])
+def test_a_value_is_a_private_file_while_the_command_runs(with_key: CommandLine, where: str) -> None:
+    script = 'cat "$TLS_KEY"; echo; stat -L -c %a "$TLS_KEY"; echo "$TLS_KEY"; echo "$TLS_KEY" >&2; exit 5'
+    done = with_key("run", "--files", where, "sh", "-c", script)
+    assert done.status == 5
+    key, _, rest = done.out.decode().partition("\n400\n")
+    assert key == KEY
+    assert not os.path.exists(rest.strip())
+    assert (rest.strip().rpartition("/")[2] == "tls.key") == (where == "folder")
+
+
+def test_a_file_without_a_name_cannot_be_changed(with_key: CommandLine) -> None:
+    code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
+    done = with_key("run", sys.executable, "-c", code)
+    reading = with_key("run", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)")
+    assert reading.status != 0
+    assert "PermissionError" in done.err + reading.err
+
+
+@pytest.mark.parametrize("where", ["memory", "folder"])
+def test_openssh_reads_a_key_that_was_typed(with_key: CommandLine, where: str) -> None:
+    """A prompt and a shell take the end of the last line away, and OpenSSH reads no key without it."""
+    (keygen,) = require("ssh-keygen")
+    file = with_key.directory / "id"
+    subprocess.run([keygen, "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", file], check=True, timeout=60)
+    key = file.read_bytes().removesuffix(b"\n")
+    assert with_key("set", "--service", "com.example.shop", "tls-key", "--yes", stdin=key).status == 0
+    shown = with_key("run", "--files", where, "sh", "-c", 'ssh-keygen -y -f "$TLS_KEY"')
+    assert shown.out.split() == file.with_suffix(".pub").read_bytes().split(), shown.err
+
+
+def _started(project: CommandLine, *options: str) -> tuple[subprocess.Popen[bytes], int, str]:
+    code = "import os, signal; print(os.getpid(), os.environ['TLS_KEY'], flush=True); signal.pause()"
+    process = subprocess.Popen(
+        [sys.executable, "-m", "factorywager", "run", *options, sys.executable, "-c", code],
+        env=project.env, cwd=project.directory, stdout=subprocess.PIPE, stdin=subprocess.DEVNULL,
+    )  # fmt: skip
+    pid, path = line(process).decode().split()
+    return process, int(pid), path
+
+
+@pytest.mark.parametrize("options", [["--files", "memory"], ["--files", "folder"], ["--files", "folder", "--mask"]])
+def test_files_vanish_when_run_is_killed(with_key: CommandLine, options: list[str]) -> None:
+    process, pid, path = _started(with_key, *options)
+    assert os.path.exists(path)
+    process.kill()
+    process.communicate(timeout=PATIENCE)
+    eventually(lambda: not lives(pid), "the command is killed with run")
+    eventually(lambda: not os.path.exists(path) and not os.path.exists(os.path.dirname(path)), "its file is gone")
+
+
+def _traces() -> list[str]:
+    """Where the values are: on file systems in memory, and in argument lists."""
+    found = []
+    for base in (Path("/dev/shm"), Path(os.environ["XDG_RUNTIME_DIR"])):
+        names = (name for _, below, files in os.walk(base) for name in (*below, *files))  # which may vanish meanwhile
+        found += [name for name in names if name.startswith("fw-run-")]
+    for each in Path("/proc").glob("[0-9]*/cmdline"):
+        try:
+            text = each.read_bytes()
+        except OSError:
+            continue
+        if TOKEN.encode() in text or KEY.encode() in text:
+            found.append(str(each))
+    return found
+
+
+def _killed_at_random(project: CommandLine, count: int) -> None:
+    for _ in range(count):
+        options = random.choice((["--files", "folder"], ["--files", "memory"], ["--files", "folder", "--mask"]))
+        process = subprocess.Popen(
+            [sys.executable, "-m", "factorywager", "run", *options, "cat", "/dev/zero"],
+            env=project.env, cwd=project.directory, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL,
+        )  # fmt: skip
+        try:
+            process.wait(random.uniform(0.02, 0.5))
+        except subprocess.TimeoutExpired:
+            process.send_signal(signal.SIGKILL)
+        process.wait(PATIENCE)
+        eventually(lambda: not _traces(), "no trace of a value is left")
+    for path in project.directory.rglob("*"):
+        if path.is_file():
+            assert TOKEN.encode() not in path.read_bytes()
+            assert KEY.encode() not in path.read_bytes()
+
+
+@pytest.mark.long
+def test_a_kill_at_any_moment_leaves_no_trace(with_key: CommandLine) -> None:
+    _killed_at_random(with_key, 10)
+
+
+@pytest.mark.long
+def test_many_kills_leave_no_trace(with_key: CommandLine) -> None:
+    _killed_at_random(with_key, often(500))
+
+
+def test_references_that_were_not_read_are_named(command: CommandLine) -> None:
+    """Without a project's file only its user may say that ``.env`` counts: it may be another person's."""
+    (command.directory / ".env").write_text("TOKEN=fw://com.factorywager.cli/token\nLEVEL=debug\n")
+    said = "the references in .env were not resolved"
+    assert said in command("run", "true").err
+    assert said not in command("run", "true", env={"TOKEN": "set"}).err
+    (command.directory / ".env").write_text("LEVEL=debug\n")
+    assert said not in command("run", "true").err

@@ -1,0 +1,28 @@
+"""One double of AWS for the tests of a module; each uses a service of its own."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from factorywager.stores.aws.store import AwsStore
+from harness.mocks.aws import Moto
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Moto]:
+    server = Moto(tmp_path_factory.mktemp("aws"))
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def store(server: Moto, monkeypatch: pytest.MonkeyPatch) -> Iterator[AwsStore]:
+    """The store, told by the environment, as AWS's own tools are."""
+    for name, value in server.environment.items():
+        if name.startswith("AWS_"):
+            monkeypatch.setenv(name, value)
+    store = AwsStore()
+    yield store
+    store.close()

@@ -1,0 +1,164 @@
+"""Logins, refusals, names that others gave, deleted secrets, and answers that got lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.secrets.purging import purge
+from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref
+from factorywager.stores.azure.names import decode_ref, encode_secret_name
+from factorywager.stores.azure.store import AzureStore
+from factorywager.stores.azure.translate import parse_resource
+from harness.mocks.azure import TOKEN, KeyVault, refusal
+
+SERVICE = "com.example.azure"
+
+
+@pytest.fixture
+def secrets(store: AzureStore) -> Iterator[Secrets]:
+    with Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets:
+        yield secrets
+
+
+def test_names() -> None:
+    assert encode_secret_name(Ref("/", "DbPassword")) == "DbPassword"
+    assert encode_secret_name(Ref("shop", "DB_URL")).startswith("shop-db-url-")
+    assert encode_secret_name(Ref("shop", "DB_URL")) != encode_secret_name(Ref("shop", "db_url"))
+    assert decode_ref({"id": "https://x/secrets/DbPassword/1"}) == Ref("/", "DbPassword")
+    assert (
+        decode_ref({"id": "https://x/secrets/a/1", "tags": {"factorywager-service": "s", "factorywager-name": "n"}})
+        is None
+    )
+
+
+def test_secrets_that_others_have_made(secrets: Secrets, server: KeyVault) -> None:
+    server.live["prod-db"] = {"id": f"{server.url}/secrets/prod-db/1", "value": "made-up"}
+    assert secrets.get("/", "prod-db") == "made-up"
+    assert "prod-db" in {info.name for info in secrets.list("/")}
+
+
+def test_a_deleted_secret_gives_its_name_back(secrets: Secrets, server: KeyVault) -> None:
+    secrets.set("gone", "one")
+    assert secrets.delete("gone") is True
+    assert server.deleted
+    secrets.set("gone", "two")
+    assert secrets.get("gone") == "two"
+
+
+def test_a_purged_secret_cannot_be_recovered(secrets: Secrets, server: KeyVault) -> None:
+    secrets.set("gone", "made-up value")
+    run(purge(secrets.operations, Ref(SERVICE, "gone")))
+    assert not server.deleted
+    assert encode_secret_name(Ref(SERVICE, "gone")) not in server.versions
+
+
+def test_lists_come_in_pages(secrets: Secrets) -> None:
+    values = {f"name{number}": str(number) for number in range(60)}
+    secrets.set_many("com.example.pages", values)
+    assert secrets.get_many("com.example.pages") == values
+
+
+@pytest.mark.parametrize(
+    ("answer", "expected"),
+    [
+        (refusal(403, "Forbidden"), AccessDeniedError),
+        (refusal(403, "Forbidden", "SecretDisabled"), None),
+        (refusal(400, "BadParameter"), PlatformError),
+        ((200, {}), StoreError),
+    ],
+)
+def test_a_refusal_says_what_to_do(
+    secrets: Secrets, server: KeyVault, answer: tuple[int, dict[str, object]], expected: type[StoreError] | None
+) -> None:
+    server.faults.append(answer)
+    if expected is None:
+        assert secrets.get("token") is None
+        return
+    with pytest.raises(expected) as caught:
+        secrets.get("token")
+    assert "made-up" not in f"{caught.value} {caught.value.hint}"
+
+
+def test_what_passes_is_waited_for(secrets: Secrets, server: KeyVault) -> None:
+    server.faults += [refusal(429, "Throttled"), None]  # the write is done, and its answer is lost
+    secrets.set("token", "one")
+    assert secrets.get("token") == "one"
+
+
+def test_a_value_that_azure_does_not_take_is_refused_before_it_is_sent(secrets: Secrets) -> None:
+    with pytest.raises(TooLongError, match="25,600"):
+        secrets.set("long", "x" * 25_601)
+
+
+def test_a_login_that_is_refused(store: AzureStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("AZURE_CLIENT_SECRET", "made-up-and-wrong")
+    with (
+        Secrets(store, interactive=False, timeout=60) as secrets,
+        pytest.raises(AuthenticationError, match="rejected the credentials"),
+    ):
+        secrets.get(SERVICE, "token")
+
+
+@pytest.mark.external
+def test_whoever_has_logged_in_with_az(store: AzureStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Azure's own command is doubled by a script that prints what it prints."""
+    monkeypatch.delenv("AZURE_CLIENT_SECRET")
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    az = tmp_path / "az"
+    az.write_text(f'#!/bin/sh\necho \'{{"accessToken": "{TOKEN}", "tokenType": "Bearer"}}\'\n')
+    az.chmod(0o700)
+    with Secrets(store, interactive=False, timeout=60) as secrets:
+        assert secrets.get(SERVICE, "absent") is None
+        az.write_text("#!/bin/sh\nexit 1\n")
+        store.close()
+        with pytest.raises(AuthenticationError, match="not logged in"):
+            secrets.get(SERVICE, "absent")
+
+
+def test_a_write_keeps_tags_type_and_dates(secrets: Secrets, server: KeyVault) -> None:
+    theirs = {"tags": {"owner": "shop"}, "contentType": "text/plain", "attributes": {"exp": 4_000_000_000}}
+    server._answer("PUT", "/secrets/kept", {}, {"value": "one", **theirs})
+    secrets.set("/", "kept", "two")
+    secrets.delete("/", "kept")
+    secrets.set("/", "kept", "three")
+    now = server.live["kept"]
+    assert (now["value"], now["tags"]["owner"], now["contentType"]) == ("three", "shop", "text/plain")
+    assert now["attributes"]["exp"] == 4_000_000_000
+
+
+def test_a_disabled_secret_is_absent_everywhere(secrets: Secrets, server: KeyVault) -> None:
+    off = {"tags": {"owner": "shop"}, "attributes": {"enabled": False}}
+    server._answer("PUT", "/secrets/disabled", {}, {"value": "one", **off})
+    assert secrets.get("/", "disabled") is None
+    assert "disabled" not in {info.name for info in secrets.list("/")}
+    secrets.set("/", "disabled", "two")
+    assert secrets.get("/", "disabled") == "two"
+    assert server.live["disabled"]["tags"]["owner"] == "shop"
+
+
+@pytest.mark.parametrize("cloud", ["vault.azure.cn", "vault.usgovcloudapi.net"])
+def test_vaults_of_other_clouds_name_what_the_token_is_for(
+    store: AzureStore, server: KeyVault, monkeypatch: pytest.MonkeyPatch, cloud: str
+) -> None:
+    monkeypatch.setattr(server, "resource", f"https://{cloud}")
+    with Secrets(store, interactive=False, timeout=60) as secrets:
+        assert secrets.get(SERVICE, "absent") is None
+
+
+@pytest.mark.parametrize(
+    ("vault", "resource", "wanted"),
+    [
+        ("https://shop.vault.local.azurestack.external:443", "https://vault.local.azurestack.external", None),
+        ("https://shop.vault.azure.cn", "https://vault.azure.cn/.default", "https://vault.azure.cn"),
+        ("https://shop.example", "https://management.azure.com", "https://vault.azure.net"),
+    ],
+)
+def test_no_vault_gets_a_token_for_anything_else(vault: str, resource: str, wanted: str | None) -> None:
+    challenge = f'Bearer authorization="https://login.example/t", resource="{resource}"'
+    assert parse_resource(challenge, vault) == (wanted or resource)

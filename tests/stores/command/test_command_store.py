@@ -1,0 +1,248 @@
+"""Stores of the user's own ``stores.toml``, over real programs: age, and the tools that list and remove its files."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.main import main
+from factorywager.errors import AccessDeniedError, ArgumentValueError, DeadlineError, FactoryWagerError, PlatformError
+from factorywager.model import Secret
+from harness.parts import require
+from harness.timing import GRACE, under
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.sealed"
+
+
+PAGE = Path(__file__).parents[3] / "docs/stores/command.md"
+
+
+def _write(text: str) -> Path:
+    file = Path.home() / ".config/factorywager/stores.toml"
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+    return file
+
+
+@pytest.fixture
+def folder(tmp_path: Path) -> Path:
+    """Files of age, one for each entry, and the table that reads and writes them."""
+    age, keygen = require("age", "age-keygen")
+    identity, folder = tmp_path / "identity", tmp_path / "entries"
+    subprocess.run([keygen, "-o", str(identity)], check=True, capture_output=True, timeout=60)
+    recipient = subprocess.run([keygen, "-y", str(identity)], check=True, capture_output=True, text=True, timeout=60)
+    (folder / SERVICE).mkdir(parents=True)
+    commands = {
+        "get": [age, "--decrypt", "--identity", str(identity), f"{folder}/{{entry}}"],
+        "set": ["age", "--recipient", recipient.stdout.strip(), "--output", f"{folder}/{{entry}}"],
+        "delete": ["rm", f"{folder}/{{service}}/{{name}}.age"],
+        "list": ["find", str(folder), "-name", "*.age", "-printf", "%P\\n"],
+        "missing": "no such file",
+        "entry": "{service}/{name}.age",
+    }
+    _write("[mates]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in commands.items()))
+    return folder
+
+
+def test_entries_of_another_program(folder: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    with Secrets("mates", timeout=60, interactive=False) as secrets:
+        assert secrets.get(SERVICE, "token") is None
+        for value in ("one", "two lines\n", " ", "öne\r\n\n", "a\r", "\ufeffb"):
+            secrets.set(SERVICE, "token", value)
+            assert secrets.get(SERVICE, "token") == value
+        secrets.set(SERVICE, "bytes", Secret(b"\xff\x01"))
+        with secrets.lease(SERVICE, "bytes") as view:
+            assert bytes(view) == b"\xff\x01"
+        secrets.set(SERVICE, "a {name} with spaces", "x")
+        assert [info.name for info in secrets.list(SERVICE)] == ["a {name} with spaces", "bytes", "token"]
+        assert [info.service for info in secrets.list()] == [SERVICE] * 3
+        assert secrets.list("com.example.other") == []
+        assert (secrets.delete(SERVICE, "bytes"), secrets.delete(SERVICE, "bytes")) == (True, False)
+    assert b"two lines" not in (folder / SERVICE / "token.age").read_bytes()
+    assert main(["get", "--store", "mates", "--service", SERVICE, "a {name} with spaces"]) == 0
+    assert capfd.readouterr().out == "x\n"
+
+
+def _rows() -> dict[str, dict[str, str]]:
+    """The page's other programs, as tables of ``stores.toml`` have them."""
+    rows = re.findall(r"^\| ([\w ]+) \| `(\[.*?\])` \| (?:`(\[.*?\])`)? ?\| (?:`(.*?)`)? ?\|$", PAGE.read_text(), re.M)
+    return {name.lower(): {"get": get, "list": list_, "entry": entry} for name, get, list_, entry in rows}
+
+
+def _example() -> str:
+    (example,) = re.findall(r"^```toml\n(.*?)^```", PAGE.read_text(), re.M | re.S)
+    return str(example)
+
+
+def test_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The page's example, with a key that needs no passphrase."""
+    gpg, program = require("gpg", "pass")
+    with tempfile.TemporaryDirectory(prefix="fw-") as keys:  # a short path: the agent has its socket there
+        monkeypatch.setenv("GNUPGHOME", keys)
+
+        def call(*argv: str) -> None:
+            subprocess.run(argv, check=True, capture_output=True, timeout=60)
+
+        try:
+            plain = ["--batch", "--passphrase", ""]
+            call(gpg, *plain, "--quick-gen-key", "me@example.com", "future-default", "default", "0")
+            call(program, "init", "me@example.com")
+            _write(_example())
+            with Secrets("pass", timeout=60, interactive=False) as secrets:
+                assert secrets.get(SERVICE, "token") is None
+                secrets.set(SERVICE, "token", "made-up")
+                assert secrets.get(SERVICE, "token") == "made-up"
+                assert [(info.service, info.name) for info in secrets.list()] == [(SERVICE, "token")]
+                secrets.set(f"{SERVICE}/db", "password", "made-up")
+                assert (secrets.get(SERVICE, "db"), secrets.exists(SERVICE, "db")) == (None, False)
+                assert secrets.delete(SERVICE, "db") is False
+                secrets.set(SERVICE, "db", "db")
+                assert secrets.get(SERVICE, "db") == "db"
+                assert secrets.get(f"{SERVICE}/db", "password") == "made-up"
+                assert (secrets.delete(SERVICE, "token"), secrets.delete(SERVICE, "token")) == (True, False)
+        finally:
+            call("gpgconf", "--kill", "gpg-agent")
+
+
+@pytest.mark.long
+def test_a_keepass_file() -> None:
+    program = require("keepassxc-cli")[0]
+    home = Path.home()
+    (home / "FILE.key").write_bytes(os.urandom(64))
+    opening = ["--quiet", "--no-password", "--key-file=FILE.key"]
+
+    def call(*argv: str, given: str = "") -> None:
+        subprocess.run([program, *argv], input=given, cwd=home, check=True, capture_output=True, text=True, timeout=60)
+
+    call("db-create", "--set-key-file=FILE.key", "--decryption-time=100", "FILE.kdbx")
+    call("mkdir", *opening, "FILE.kdbx", SERVICE)
+    call("add", *opening, "--password-prompt", "FILE.kdbx", f"{SERVICE}/token", given="made-up\n")
+    table = "".join(f"{key} = {value}\n" for key, value in _rows()["keepass"].items() if value)
+    _write(f'[mates]\n{table}missing = "Could not find entry"\n')
+    with Secrets("mates", timeout=60, interactive=False) as secrets:
+        assert (secrets.get(SERVICE, "token"), secrets.get(SERVICE, "none")) == ("made-up", None)
+        assert secrets.get_many(SERVICE) == {"token": "made-up"}
+
+
+@pytest.mark.parametrize("name", ["../identity", "..", "-o", "a/b", "a\nb"])
+def test_a_name_never_leads_elsewhere(folder: Path, name: str) -> None:
+    with Secrets("mates", timeout=60, interactive=False) as secrets:
+        with pytest.raises(PlatformError, match="another secret"):
+            secrets.set(SERVICE, name, "x")
+        assert secrets.get(SERVICE, name) is None
+        assert secrets.delete(SERVICE, name) is False
+    assert [*folder.rglob("*.age")] == []
+
+
+def test_a_program_that_knows_no_services_and_cannot_write() -> None:
+    _write('[flat]\nget = ["printf", "of %s", "{name}"]\nlist = ["printf", "b\\na\\n"]\nentry = "{name}"\n')
+    with Secrets("flat", timeout=60, interactive=False) as secrets:
+        assert secrets.get_many(SERVICE) == {"a": "of a", "b": "of b"}
+        for write in (lambda: secrets.set(SERVICE, "a", "x"), lambda: secrets.delete(SERVICE, "a")):
+            with pytest.raises(ArgumentValueError, match=r"has no `(set|delete)` command"):
+                write()
+
+
+def test_what_a_program_complains_of_is_not_shown() -> None:
+    _write('[loud]\nget = ["sh", "-c", "echo hunter2; echo hunter2 >&2; exit 3"]\nmissing = "nothing"\n')
+    with Secrets("loud", timeout=60, interactive=False) as secrets:
+        with pytest.raises(PlatformError, match="sh exited with status 3") as caught:
+            secrets.get(SERVICE, "token")
+        assert "hunter2" not in f"{caught.value} {caught.value.hint} {caught.value.__dict__}"
+        with pytest.raises(ArgumentValueError, match="does not support listing"):
+            secrets.list(SERVICE)
+
+
+def test_a_complaint_that_begins_with_an_empty_line() -> None:
+    """A complaint in the form of AWS's command."""
+    _write('[amazon]\nget = ["sh", "-c", "printf \'\\\\n(NotThere) no\\\\n\' >&2; exit 254"]\nmissing = "(NotThere)"\n')
+    with Secrets("amazon", timeout=60, interactive=False) as secrets:
+        assert secrets.get(SERVICE, "token") is None
+
+
+def test_a_complaint_below_warnings() -> None:
+    """As Bitwarden's command prints it with a newer Node."""
+    said = ["(node:1) [DEP0040] DeprecationWarning: made up", "(it shows where the warning was created)", "Not found."]
+    command = ["sh", "-c", 'for line; do echo "$line" >&2; done; exit 1', "-", *said]
+    _write(f"[bw]\nget = {json.dumps(command)}\nmissing = 'not found'\n")
+    with Secrets("bw", timeout=60, interactive=False) as secrets:
+        assert secrets.get(SERVICE, "token") is None
+
+
+def test_a_file_that_notepad_has_saved() -> None:
+    _write('\ufeff[mine]\r\nget = ["printf", "x"]\r\n')
+    with Secrets("mine", timeout=60, interactive=False) as secrets:
+        assert secrets.get(SERVICE, "token") == "x"
+
+
+@pytest.mark.parametrize(("printed", "value"), [(r"x\r\n", "x"), (r"\357\273\277x\r\n", "x"), (r"x\r\r\n", "x\r")])
+def test_a_line_end_of_windows_is_no_part_of_a_value(printed: str, value: str) -> None:
+    _write(f"[mine]\nget = ['printf', '{printed}']\n")
+    with Secrets("mine", timeout=60, interactive=False) as secrets:
+        assert secrets.get(SERVICE, "token") == value
+
+
+def test_a_program_that_does_not_end() -> None:
+    _write('[slow]\nget = ["sleep", "600"]\n')
+    with Secrets("slow", timeout=0.3, interactive=False) as secrets:
+        with pytest.raises(DeadlineError), under(0.3 + 10 * GRACE):
+            secrets.get(SERVICE, "token")
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        ("[x", "is not valid TOML"),
+        ('[x]\nset = ["y"]', "is missing the `get` command"),
+        ('[x]\nget = "pass show"', "get must be an array of non-empty strings"),
+        ('[x]\nget = ["y"]\nread = ["y"]', "unknown key: read"),
+        ('[x]\nget = ["y"]\nentry = "{service}"', "entry must contain {name} exactly once"),
+        ('["X Y"]\nget = ["y"]', "invalid store name"),
+        ('[aws]\nget = ["y"]', "defines a store with a built-in name: aws"),
+    ],
+)
+def test_a_file_that_is_wrong_is_named(text: str, says: str) -> None:
+    file = _write(text)
+    with pytest.raises(ArgumentValueError, match=says) as caught:
+        Secrets("x")
+    assert str(file) in str(caught.value)
+    assert caught.value.hint
+
+
+def test_the_page_s_tables_are_right() -> None:
+    example, rows = _example(), _rows()
+    assert len(rows) == 5
+    for name, said in rows.items():
+        example += f"[{name}]\n" + "".join(f"{key} = {value}\n" for key, value in said.items() if value)
+    _write(example.replace("[1password]", "[op]"))
+    for name in ("pass", "op", "bitwarden", "gopass", "keepass", "sops"):
+        assert Secrets(name).operations.name == name
+
+
+def test_a_file_that_others_may_write_runs_nothing() -> None:
+    file = _write('[x]\nget = ["true"]')
+    Secrets("x")
+    file.chmod(0o666)
+    with pytest.raises(AccessDeniedError, match="writable by all users"):
+        Secrets("x")
+    with pytest.raises(FactoryWagerError, match="writable by all users"):
+        Secrets("y")
+
+
+@pytest.mark.parametrize("lines", [r"a/b/\n└── password", r"\033[01;34mb\033[0m\n|-- one\n`-- two"])
+def test_a_folder_of_a_program_that_lists_nothing(lines: str) -> None:
+    _write(f"[tree]\nget = ['printf', '{lines}']\n")
+    with Secrets("tree", timeout=60, interactive=False) as secrets:
+        assert secrets.get("a", "b") is None
+    _write("[plain]\nget = ['echo', '{entry}']\n")
+    with Secrets("plain", timeout=60, interactive=False) as secrets:
+        assert secrets.get("a", "b") == "a/b"

@@ -1,0 +1,153 @@
+"""Refusals, references, what others have made, and answers that got lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    PlatformError,
+    StoreError,
+    UnavailableError,
+)
+from factorywager.flow import Deadline, blocking
+from factorywager.model import Ref, Secret
+from factorywager.stores.doppler.names import encode_secret_name
+from factorywager.stores.doppler.store import DopplerStore
+from factorywager.stores.store import Terms
+from harness.mocks.doppler import MANAGED, DopplerApi, refusal
+from harness.samples import ODD_TEXTS
+
+SERVICE = "com.example.doppler"
+
+
+@pytest.fixture
+def secrets(store: DopplerStore, server: DopplerApi) -> Iterator[Secrets]:
+    server.secrets.clear()
+    with Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets:
+        yield secrets
+
+
+def test_odd_names_and_values(secrets: Secrets) -> None:
+    values = {text: text for text in ODD_TEXTS}
+    secrets.set_many(values)
+    assert secrets.get_many() == secrets.get_many(list(values)) == values
+    assert {info.name for info in secrets.list()} == set(values)
+    for text in ODD_TEXTS:
+        assert secrets.get(text) == text
+        assert secrets.delete(text)
+        assert not secrets.delete(text)
+    assert secrets.list() == []
+
+
+def test_secrets_that_others_have_made(secrets: Secrets, server: DopplerApi) -> None:
+    server.secrets |= {"HOST": "db.example.com", "DB_URL": "postgres://${HOST}/shop"}
+    assert secrets.get("/", "DB_URL") == "postgres://db.example.com/shop"
+    assert [info.name for info in secrets.list("/")] == ["DB_URL", "HOST"]
+    assert secrets.get_many("/") == {"HOST": "db.example.com", "DB_URL": "postgres://db.example.com/shop"}
+    assert not any(secrets.exists("/", name) for name in MANAGED)
+
+
+def test_a_value_that_doppler_would_change_is_not_sent(secrets: Secrets, server: DopplerApi) -> None:
+    for text in ("${HOST}", "a ${other.dev.HOST} b"):
+        with pytest.raises(ArgumentValueError, match="another secret"):
+            secrets.set("token", text)
+        with pytest.raises(ArgumentValueError, match="another secret"):
+            secrets.set_many({"good": "one", "token": text})
+    assert server.secrets == {}
+
+
+def test_a_restricted_secret_is_not_absent_and_costs_only_itself(secrets: Secrets, server: DopplerApi) -> None:
+    secrets.set_many({"OPEN": "one", "CLOSED": "two"})
+    server.restricted.add(encode_secret_name(Ref(SERVICE, "CLOSED")))
+    try:
+        with pytest.raises(AccessDeniedError, match="restricted"):
+            secrets.get("CLOSED")
+        with pytest.warns(match="CLOSED"):
+            found = secrets.get_many()
+        assert found == {"OPEN": "one"}
+    finally:
+        server.restricted.clear()
+
+
+def test_several_entries_are_one_request(secrets: Secrets, server: DopplerApi) -> None:
+    values = {f"NAME{number}": str(number) for number in range(20)}
+    server.requests.clear()
+    secrets.set_many(values)
+    assert secrets.get_many() == values
+    assert len(server.requests) == 2
+
+
+@pytest.mark.parametrize(
+    ("status", "error"),
+    [(401, AuthenticationError), (403, AccessDeniedError), (404, UnavailableError), (400, PlatformError)],
+)
+def test_a_refusal_says_what_to_do(secrets: Secrets, server: DopplerApi, status: int, error: type[StoreError]) -> None:
+    server.faults += [refusal(status)] * (2 if status == 401 else 1)
+    with pytest.raises(error) as caught:
+        secrets.get("token")
+    assert caught.value.hint
+    assert "made-up" not in f"{caught.value} {caught.value.hint}"
+
+
+def test_what_passes_is_waited_for(secrets: Secrets, server: DopplerApi) -> None:
+    secrets.set("token", "one")
+    server.faults.append(refusal(429))
+    assert secrets.get("token") == "one"
+    server.faults.append(None)  # the write is done, and its answer is lost
+    secrets.set("token", "two")
+    assert secrets.get("token") == "two"
+
+
+def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("DOPPLER_TOKEN", raising=False)
+    monkeypatch.setenv("DOPPLER_API_HOST", server.url)
+    with Secrets("doppler", interactive=False, timeout=60) as secrets:
+        with pytest.raises(AuthenticationError, match="no Doppler token"):
+            secrets.get(SERVICE, "token")
+        monkeypatch.setenv("DOPPLER_TOKEN", "dp.pt.made-up")
+        with pytest.raises(UnavailableError, match="no Doppler project and config"):
+            secrets.get(SERVICE, "token")
+    monkeypatch.setenv("DOPPLER_TOKEN", "dp.st.made-up")
+    with (
+        Secrets("doppler://made-up/prd", interactive=False, timeout=60) as secrets,
+        pytest.raises(UnavailableError, match="project or config not found"),
+    ):
+        secrets.get(SERVICE, "token")
+    with Secrets("doppler://made-up/dev", interactive=False, timeout=60) as secrets:
+        assert secrets.get(SERVICE, "absent") is None
+
+
+def test_an_error_that_doppler_describes_is_final(secrets: Secrets, server: DopplerApi) -> None:
+    server.requests.clear()
+    server.faults.append(refusal(503))
+    with pytest.raises(UnavailableError, match="temporarily unavailable"):
+        secrets.get("token")
+    assert len(server.requests) == 1
+
+
+def test_a_change_in_between_is_not_overwritten(store: DopplerStore, server: DopplerApi) -> None:
+    terms = Terms(Deadline(60), False)
+    ref = Ref("/", "TOKEN")
+
+    def change(value: str | None, revision: str | None) -> str | None:
+        return blocking.run(store.revise(ref, None if value is None else Secret(value), revision, terms))
+
+    first = change("one", None)
+    for value in ("two", None):
+        server.before_write = lambda: server.secrets.update(TOKEN="theirs")
+        with pytest.raises(ConflictError):
+            change(value, first)
+        assert server.secrets["TOKEN"] == "theirs"
+        server.secrets["TOKEN"] = "one"
+    server.faults += [
+        (200, {"secrets": {"TOKEN": {"raw": "one", "computed": "one"}}}),
+        None,
+    ]  # the second answer is lost
+    assert change("two", first) not in (None, first)

@@ -1,0 +1,150 @@
+"""Refusals, lists in pages, what others have made, and answers that got lost."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
+from factorywager.flow import Deadline, blocking
+from factorywager.stores.google.store import GoogleStore
+from factorywager.stores.store import Terms
+from harness.mocks.google import SecretManager, refusal
+
+SERVICE = "com.example.google"
+PARENT = "projects/made-up/secrets"
+
+
+@pytest.fixture
+def secrets(store: GoogleStore) -> Iterator[Secrets]:
+    with Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets:
+        yield secrets
+
+
+def test_secrets_that_others_have_made(secrets: Secrets, server: SecretManager) -> None:
+    server.versions[f"{PARENT}/prod-db"] = [b"old", b"made-up"]
+    server.versions[f"{PARENT}/disabled"] = [b"old", None]
+    server.versions[f"{PARENT}/empty"] = []
+    assert secrets.get("/", "prod-db") == "made-up"
+    assert secrets.get("/", "disabled") is None
+    assert secrets.get_or_create("/", "empty", lambda: "new") == "new"
+    secrets.set("/", "disabled", "new")
+    assert server.versions[f"{PARENT}/disabled"] == [b"old", None, b"new"]
+
+
+def test_versions_that_can_be_read_and_a_deletion_that_reads_none(
+    secrets: Secrets, server: SecretManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("factorywager.stores.google.store._PAGE", 2)
+    for value in ("one", "two", "three"):
+        secrets.set("kept", value)
+    server.versions[f"{PARENT}/com-_2E_example-_2E_google--kept"][1] = None  # disabled
+    assert [(each.number, each.current) for each in secrets.versions("kept")] == [(1, False), (3, True)]
+    server.requests.clear()
+    assert secrets.delete("kept")
+    assert not [request for request in server.requests if b":access" in request]
+
+
+def test_lists_come_in_pages(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.stores.google.store._PAGE", 3)
+    values = {f"name{number}": str(number) for number in range(8)}
+    secrets.set_many("pages", values)
+    secrets.set("more-pages", "other", "x")  # the service's filter finds it too
+    assert secrets.get_many("pages") == values
+
+
+@pytest.mark.parametrize(
+    ("answer", "error"),
+    [
+        (refusal(403, "PERMISSION_DENIED"), AccessDeniedError),
+        (refusal(400, "INVALID_ARGUMENT"), PlatformError),
+        ((200, {"payload": {}}), StoreError),
+    ],
+)
+def test_a_refusal_says_what_to_do(
+    secrets: Secrets, server: SecretManager, answer: tuple[int, dict[str, object]], error: type[StoreError]
+) -> None:
+    server.faults.append(answer)
+    with pytest.raises(error) as caught:
+        secrets.get("token")
+    assert "made-up" not in f"{caught.value} {caught.value.hint}"
+
+
+def test_a_policy_that_restricts_locations(secrets: Secrets, server: SecretManager) -> None:
+    """`constraints/gcp.resourceLocations` refuses automatic replication with 400; a secret that is there is written."""
+    for write in (secrets.set, lambda name, value: secrets.get_or_create(name, lambda: value)):
+        server.denies_automatic = True
+        with pytest.raises(AccessDeniedError, match="organization policy") as caught:
+            write("placed", "made-up")
+        name = str(caught.value.hint).partition("secrets create ")[2].partition(" ")[0]
+        server.denies_automatic = False
+        server.versions[f"{PARENT}/{name}"] = []
+        write("placed", "made-up")
+        assert secrets.get("placed") == "made-up"
+        secrets.delete("placed")
+
+
+def test_what_passes_is_waited_for(secrets: Secrets, server: SecretManager) -> None:
+    secrets.set("token", "one")
+    server.faults += [refusal(429, "RESOURCE_EXHAUSTED"), refusal(503, "UNAVAILABLE")]
+    assert secrets.get("token") == "one"
+    server.faults.append(None)  # the write is done, and its answer is lost
+    secrets.set("token", "two")
+    assert secrets.get("token") == "two"
+
+
+def test_a_value_that_google_does_not_take_is_refused_before_it_is_sent(secrets: Secrets) -> None:
+    with pytest.raises(TooLongError, match="65,536"):
+        secrets.set("long", "x" * 65_537)
+
+
+def test_a_token_that_is_not_known(store: GoogleStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CLOUDSDK_AUTH_ACCESS_TOKEN", "made-up-and-wrong")
+    with (
+        Secrets(store, interactive=False, timeout=60) as secrets,
+        pytest.raises(AuthenticationError, match="rejected your credentials"),
+    ):
+        secrets.get(SERVICE, "token")
+
+
+@pytest.mark.external
+def test_without_credentials(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
+    monkeypatch.delenv("CLOUDSDK_AUTH_ACCESS_TOKEN", raising=False)
+    monkeypatch.setenv("GOOGLE_APPLICATION_CREDENTIALS", str(tmp_path / "none.json"))
+    with (
+        Secrets("gcp://made-up", interactive=False, timeout=60) as secrets,
+        pytest.raises(AuthenticationError) as caught,
+    ):
+        secrets.get(SERVICE, "token")
+    assert "gcloud auth" in caught.value.hint
+
+
+def test_what_one_may_not_do_is_known(secrets: Secrets, store: GoogleStore, server: SecretManager) -> None:
+    secrets.set("there", "made-up")
+    server.withheld.add("secretmanager.versions.add")
+    terms = Terms(Deadline(60), False)
+    try:
+        assert blocking.run(store.refused(SERVICE, ["there", "new"], terms, deletes=False)) == {"there"}
+        assert blocking.run(store.refused(SERVICE, ["there"], terms, deletes=True)) == set()
+    finally:
+        server.withheld.clear()
+
+
+@pytest.mark.external
+def test_a_service_account_and_who_pays(
+    server: SecretManager, store: GoogleStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    """Logs in with nothing but google-auth itself, and names the project that pays, as Google's clients do."""
+    monkeypatch.delenv("CLOUDSDK_AUTH_ACCESS_TOKEN")
+    monkeypatch.delenv("GOOGLE_CLOUD_PROJECT")
+    monkeypatch.setenv("GOOGLE_APPLICATION_CREDENTIALS", str(server.account_file(tmp_path)))
+    monkeypatch.setenv("GOOGLE_CLOUD_QUOTA_PROJECT", "payer")
+    for needless in ("urllib3", "requests", "packaging"):
+        monkeypatch.setitem(sys.modules, needless, None)
+    with Secrets(store, interactive=False, timeout=60) as secrets:
+        assert secrets.get(SERVICE, "absent") is None
+    assert b"\r\nx-goog-user-project: payer\r\n" in server.requests[-1]

@@ -1,0 +1,19 @@
+"""The commands of docs/stores/kubernetes.md, typed as they stand there."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from harness.command_line import CommandLine, replay_guide
+from harness.servers.kube_apiserver import MARKS, Namespace
+
+pytestmark = MARKS
+
+PAGE = Path(__file__).parents[3] / "docs/stores/kubernetes.md"
+
+
+def test_the_page_s_commands(cluster: Namespace, command: CommandLine) -> None:
+    blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
+    assert blocks
+    replay_guide("".join(blocks), command)

@@ -1,0 +1,295 @@
+"""If `kubectl get secret` works in the user's shell, so does the store; and only an outage allows the offline copy."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import AuthenticationError
+from factorywager.stores.kubernetes.store import KubernetesStore
+from harness.command_line import CommandLine, Done
+from harness.parts import require
+from harness.process import eventually
+from harness.servers.kube_apiserver import MARKS, Namespace
+from harness.servers.kube_gateway import Gateway, refusal
+
+pytestmark = MARKS
+
+_STORE = ("--store", "k8s", "--service", "app")
+_TOKEN_CACHE = 60  # seconds to wait; the server remembers a valid token for ten
+_LEASE = """
+[project]
+name = "shop"
+[sources.cluster]
+kind = "lease"
+kubernetes = { account = "deployer" }
+[secrets.CLUSTER_TOKEN]
+chain = ["cluster"]
+"""
+
+
+@pytest.fixture
+def shell(cluster: Namespace, command: CommandLine) -> CommandLine:
+    """A shell whose kubectl leads to the namespace."""
+    command.env |= cluster.environment
+    return command
+
+
+def _set(shell: CommandLine) -> Done:
+    return shell("set", "TOKEN", *_STORE, stdin=b"made-up")
+
+
+def _check_store(shell: CommandLine, cluster: Namespace) -> None:
+    """kubectl works in this shell, and the store creates, reads and updates the Secret that kubectl sees."""
+    done = _set(shell)
+    assert done.status == 0, done.err
+    assert shell.shell("kubectl get secret app").status == 0
+    assert cluster.read_secrets() == {"app": {"TOKEN": b"made-up"}}
+    assert shell("get", "TOKEN", *_STORE).out == b"made-up\n"
+    assert shell("delete", "TOKEN", *_STORE).status == 0
+    assert cluster.read_secrets() == {"app": {}}
+
+
+def _allow_lease(shell: CommandLine, cluster: Namespace) -> None:
+    cluster.create("serviceaccounts", "deployer")
+    (shell.directory / "factorywager.toml").write_text(_LEASE)
+    assert shell("allow").status == 0
+
+
+def _check_lease(shell: CommandLine, cluster: Namespace) -> None:
+    _allow_lease(shell, cluster)
+    done = shell("run", "printenv", "CLUSTER_TOKEN")
+    assert (done.status, done.out[:3]) == (0, b"eyJ"), done.err
+    eventually(lambda: not cluster.accepts(done.out.decode().strip()), "the token is revoked")
+
+
+def _get_cached(shell: CommandLine, cluster: Namespace) -> Done:
+    store = f"k8s://here/{cluster.name}"
+    return shell("get", "TOKEN", "--store", store, "--service", "app", env={"FACTORYWAGER_OFFLINE": "8h"})
+
+
+def _fill_cache(shell: CommandLine, cluster: Namespace) -> None:
+    cluster.create("secrets", "app", stringData={"TOKEN": "made-up"})
+    assert _get_cached(shell, cluster).out == b"made-up\n"
+
+
+def _use_plugin(cluster: Namespace, script: str) -> None:
+    plugin = cluster.config.with_name("plugin")
+    plugin.write_text(f"#!/bin/sh\n{script}\n")
+    plugin.chmod(0o700)
+    config = json.loads(cluster.config.read_text())
+    config["users"][0]["user"] = {"exec": {"apiVersion": "client.authentication.k8s.io/v1beta1", "command": "./plugin"}}
+    cluster.config.write_text(json.dumps(config))
+
+
+@pytest.mark.parametrize("setting", [".kube/config", "./kubeconfig", "./absent:.kube/config"])
+def test_a_relative_kubeconfig(shell: CommandLine, cluster: Namespace, setting: str) -> None:
+    cluster.server.write_config(Path(shell.env["HOME"], ".kube/config"), cluster.server.create_namespace())
+    cluster.server.write_config(shell.directory / setting.rpartition(":")[2], cluster.name)
+    shell.env["KUBECONFIG"] = setting
+    _check_store(shell, cluster)
+
+
+def test_two_projects_do_not_share_an_offline_copy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBECONFIG", "kubeconfig")
+    places = set()
+    for name in ("staging", "production"):
+        (tmp_path / name).mkdir()
+        monkeypatch.chdir(tmp_path / name)
+        places.add(KubernetesStore("default/app").where())
+    assert len(places) == 2
+
+
+def test_the_defaults_of_kuberc(shell: CommandLine, cluster: Namespace) -> None:
+    options = {
+        "get": {"output": "wide", "selector": "app.kubernetes.io/managed-by", "recursive": "true"},
+        "create": {"output": "yaml", "recursive": "true", "edit": "true"},
+        "replace": {"output": "name", "recursive": "true"},
+        "delete": {"interactive": "true", "output": "name", "recursive": "true"},
+    }
+    defaults = [
+        {"command": verb, "options": [{"name": flag, "default": text} for flag, text in flags.items()]}
+        for verb, flags in options.items()
+    ]
+    kuberc = Path(shell.env["HOME"], ".kube/kuberc")
+    kuberc.parent.mkdir(exist_ok=True)
+    kuberc.write_text(
+        json.dumps({"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults})
+    )
+    assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=").err  # kuberc applies
+    assert _set(shell).status == 0
+    assert b"app " in shell.shell("kubectl get secret").out
+    assert shell("get", "TOKEN", *_STORE).out == b"made-up\n"
+    assert shell("delete", "TOKEN", *_STORE).status == 0
+    assert cluster.read_secrets() == {"app": {}}
+    _check_lease(shell, cluster)
+
+
+@pytest.mark.parametrize("version", ["the server's", "the system's"])
+def test_a_cluster_under_a_path(
+    shell: CommandLine, cluster: Namespace, gateway: Gateway, version: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As with Rancher, which has another cluster at the root.  Older versions of kubectl drop the path of `--raw`."""
+    if version == "the system's":
+        monkeypatch.setenv("PATH", os.environ["PATH"].removeprefix(f"{cluster.server.programs}:"))
+        shell.env["PATH"] = os.environ["PATH"]
+        require("kubectl")
+    gateway.prefix = "/k8s/clusters/c-m-4711"
+    gateway.route(cluster.config)
+    _check_store(shell, cluster)
+    _check_lease(shell, cluster)
+    assert set(gateway.strays) <= {"/version"}
+
+
+def test_a_wrong_path_is_not_a_missing_secret(shell: CommandLine, gateway: Gateway) -> None:
+    gateway.prefix = "/moved"
+    assert shell.shell("kubectl get secret").status != 0
+    assert "the Kubernetes API was not found" in shell("get", "TOKEN", *_STORE).err
+
+
+def test_a_store_stays_with_its_context_until_it_is_closed(cluster: Namespace) -> None:
+    cluster.create("secrets", "app", stringData={"TOKEN": "made-up"})
+    store = KubernetesStore()
+    with Secrets(store, interactive=False, timeout=60) as secrets:
+        assert secrets.get("app", "TOKEN") == "made-up"
+        config = json.loads(cluster.config.read_text())
+        config["users"].append({"name": "other", "user": {"token": "not-valid"}})
+        config["contexts"].append({"name": "other", "context": {"cluster": "here", "user": "other"}})
+        cluster.config.write_text(json.dumps({**config, "current-context": "other"}))
+        assert secrets.get("app", "TOKEN") == "made-up"
+        store.close()
+        with pytest.raises(AuthenticationError):
+            secrets.get("app", "TOKEN")
+
+
+def test_the_service_account_of_a_pod(shell: CommandLine, cluster: Namespace, tmp_path: Path) -> None:
+    """There is no kubeconfig in a pod."""
+    require("unshare")
+    account = tmp_path / "run/secrets/kubernetes.io/serviceaccount"
+    account.mkdir(parents=True)
+    (account / "token").write_text(cluster.log_in({"secrets": "get"}))
+    (account / "namespace").write_text(cluster.name)
+    authority = json.loads(cluster.config.read_text())["clusters"][0]["cluster"]["certificate-authority"]
+    (account / "ca.crt").write_text(Path(authority).read_text())
+    cluster.create("secrets", "app", stringData={"TOKEN": "made-up"})
+    del shell.env["KUBECONFIG"]
+    shell.env |= {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(cluster.server.port)}
+    get = shlex.join([sys.executable, "-m", "factorywager", "get", "TOKEN", *_STORE])
+    script = f"mount --bind run /var/run && kubectl get secret app -o name && {get}"
+    done = shell.shell(f"unshare --map-root-user --mount sh -c {shlex.quote(script)}")
+    assert done.out == b"secret/app\nmade-up\n", done.err
+
+
+def test_a_login_plugin_that_prints_messages(shell: CommandLine, cluster: Namespace) -> None:
+    status = {"token": cluster.log_in({"secrets": "get,create,update"})}
+    answer = {"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": status}
+    _use_plugin(cluster, f"echo Refreshing the login >&2; echo '{json.dumps(answer)}'")
+    _check_store(shell, cluster)
+
+
+@pytest.mark.parametrize(
+    ("message", "served", "kept"),
+    [
+        ("dial tcp: lookup login.example.com: no such host", True, True),
+        ("no profile is selected", False, True),
+        ('oauth2: "invalid_grant" "Token has been expired or revoked."', False, False),
+    ],
+)
+def test_a_login_plugin_that_fails(
+    shell: CommandLine, cluster: Namespace, message: str, served: bool, kept: bool
+) -> None:
+    _fill_cache(shell, cluster)
+    plain = cluster.config.read_text()
+    _use_plugin(cluster, f"echo '{message}' >&2; exit 1")
+    assert _get_cached(shell, cluster)[:2] == ((0, b"made-up\n") if served else (7, b""))
+    cluster.config.write_text(plain)
+    with cluster.server.unreachable(cluster.config):
+        assert (_get_cached(shell, cluster).out == b"made-up\n") is kept
+
+
+@pytest.mark.parametrize(
+    ("removed", "status"),
+    [
+        pytest.param("serviceaccount", 401, marks=pytest.mark.release),
+        ("rolebinding", 403),
+    ],
+)
+def test_a_revoked_login_gets_no_offline_copy(
+    shell: CommandLine, cluster: Namespace, removed: str, status: int
+) -> None:
+    server, token = cluster.server, cluster.log_in({"secrets": "get,list"})
+    _fill_cache(shell, cluster)
+    with server.unreachable(cluster.config):
+        assert _get_cached(shell, cluster).out == b"made-up\n"
+    server.kubectl("delete", removed, "dev", "-n", cluster.name)
+    path = f"{cluster.path}/secrets/app"
+    eventually(lambda: server.request_status(path, token) == status, f"status {status}", within=_TOKEN_CACHE)
+    done = _get_cached(shell, cluster)
+    assert (done.status != 0, done.out) == (True, b""), done.err
+    with server.unreachable(cluster.config):
+        assert _get_cached(shell, cluster)[:2] == (10, b"")
+
+
+def test_a_rejected_token_deletes_the_offline_copy(shell: CommandLine, cluster: Namespace) -> None:
+    _fill_cache(shell, cluster)
+    cluster.server.write_config(cluster.config, cluster.name, "not-valid")
+    assert _get_cached(shell, cluster)[:2] == (7, b"")
+    with cluster.server.unreachable(cluster.config):
+        assert _get_cached(shell, cluster)[:2] == (10, b"")
+
+
+@pytest.mark.parametrize("prefix", ["", "/k8s/clusters/c-m-4711"])
+def test_only_an_outage_allows_the_copy(shell: CommandLine, cluster: Namespace, gateway: Gateway, prefix: str) -> None:
+    gateway.prefix = prefix
+    gateway.route(cluster.config)
+    _fill_cache(shell, cluster)
+    gateway.faults.append(refusal(400, "", "made up"))
+    assert _get_cached(shell, cluster).out == b""
+    with cluster.server.unreachable(cluster.config):
+        assert _get_cached(shell, cluster).out == b"made-up\n"
+    cluster.config.write_text("{}")  # the user has removed the context
+    assert _get_cached(shell, cluster).out == b""
+
+
+def test_a_full_quota(shell: CommandLine, cluster: Namespace) -> None:
+    """No controller runs, so the test reports the quota's use itself."""
+    quota = cluster.create("resourcequotas", "full", spec={"hard": {"secrets": "0"}})
+    status = {"hard": {"secrets": "0"}, "used": {"secrets": "0"}}
+    cluster.server.call("PUT", f"{cluster.path}/resourcequotas/full/status", {**quota, "status": status})
+    _allow_lease(shell, cluster)
+    assert "quota" in _set(shell).err
+    done = shell("run", "printenv", "CLUSTER_TOKEN")
+    assert (done.out, "quota" in done.err) == (b"", True)
+
+
+@pytest.mark.parametrize("reason", ["Invalid", "Forbidden"])
+def test_an_admission_policy(shell: CommandLine, cluster: Namespace, reason: str) -> None:
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["secrets"]}
+    validation = {"expression": f"request.namespace != '{cluster.name}'", "message": "no owner", "reason": reason}
+    policy = {"matchConstraints": {"resourceRules": [rule]}, "validations": [validation]}
+    binding = {"policyName": cluster.name, "validationActions": ["Deny"]}
+    for resource, spec in (("validatingadmissionpolicies", policy), ("validatingadmissionpolicybindings", binding)):
+        document = {"metadata": {"name": cluster.name}, "spec": spec}
+        cluster.server.call("POST", f"/apis/admissionregistration.k8s.io/v1/{resource}", document)
+
+    def read_error() -> str:
+        """The server needs a moment to load the policy."""
+        done = shell("set", "TOKEN", "--generate", *_STORE)
+        return done.err if done.status else ""
+
+    assert "admission policy" in eventually(read_error, "the policy applies", within=60)
+    _allow_lease(shell, cluster)
+    done = shell("run", "printenv", "CLUSTER_TOKEN")
+    assert (done.out, "admission policy" in done.err) == (b"", True)
+
+
+def test_a_page_of_large_secrets(shell: CommandLine, cluster: Namespace) -> None:
+    for number in range(15):
+        cluster.create("secrets", f"large-{number}", data={"BUNDLE": "AAAA" * 300_000})
+    assert len(json.loads(shell("list", "--all", "--store", "k8s", "--json").out)) == 15

@@ -1,0 +1,155 @@
+"""Values of kubectl are read here, and the other way round; refusals, lists in pages, and answers that got lost."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Iterator
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import (
+    AccessDeniedError,
+    ConflictError,
+    FactoryWagerError,
+    StoreError,
+    TooLongError,
+    UnavailableError,
+)
+from factorywager.flow import Deadline, blocking
+from factorywager.stores.kubernetes.store import KubernetesStore
+from factorywager.stores.store import Terms
+from harness.servers.kube_apiserver import MARKS, Namespace
+from harness.servers.kube_gateway import Gateway, refusal
+
+from .test_encoding import NAMES
+
+pytestmark = MARKS
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.kubernetes"
+
+
+@pytest.fixture
+def secrets(store: KubernetesStore) -> Iterator[Secrets]:
+    with Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets:
+        yield secrets
+
+
+@pytest.mark.smoke
+def test_kubectl_reads_what_is_written_here(secrets: Secrets, cluster: Namespace) -> None:
+    secrets.set("token", "made-up ü")
+    answer = cluster.server.kubectl("get", "secret", SERVICE, "-n", cluster.name, "-o=jsonpath={.data.token}")
+    assert base64.b64decode(answer).decode() == "made-up ü"
+    cluster.server.kubectl("create", "secret", "generic", "app", "--from-literal=DB_URL=made-up", "-n", cluster.name)
+    assert secrets.get("app", "DB_URL") == "made-up"
+    assert [(info.service, info.name) for info in secrets.list("app")] == [("app", "DB_URL")]
+    secrets.set("app", "odd name/ü", "two")
+    assert secrets.get_many("app") == {"DB_URL": "made-up", "odd name/ü": "two"}
+
+
+def test_places(secrets: Secrets) -> None:
+    secrets.set("token", "of the team")
+    with Secrets("k8s:///other", service=SERVICE, interactive=False, timeout=60) as other:
+        assert other.get("token") is None
+    with Secrets("k8s://here", service=SERVICE, interactive=False, timeout=60) as here:
+        assert here.get("token") == "of the team"
+    with (
+        Secrets("k8s://absent", interactive=False, timeout=60) as absent,
+        pytest.raises(FactoryWagerError, match="no cluster is configured"),
+    ):
+        absent.get(SERVICE, "token")
+
+
+def test_a_namespace_that_is_not_there(cluster: Namespace) -> None:
+    with (
+        Secrets("k8s:///absent", interactive=False, timeout=60) as absent,
+        pytest.raises(FactoryWagerError, match="namespace not found: absent"),
+    ):
+        absent.set(SERVICE, "token", "made-up")
+
+
+def test_an_immutable_secret(secrets: Secrets, cluster: Namespace) -> None:
+    cluster.create("secrets", SERVICE, stringData={"token": "old"}, immutable=True)
+    with pytest.raises(ConflictError) as caught:
+        secrets.set("token", "new")
+    assert "immutable" in str(caught.value.hint)
+    assert secrets.get("token") == "old"
+
+
+@pytest.mark.parametrize(
+    ("answer", "error"),
+    [
+        (refusal(403, "Forbidden", "made-up-value"), AccessDeniedError),
+        (refusal(503, "ServiceUnavailable"), UnavailableError),
+        (refusal(422, "Invalid"), ConflictError),
+        (refusal(400, "", 'admission webhook "kyverno" denied the request: no owner'), AccessDeniedError),
+    ],
+)
+def test_a_refusal_says_what_to_do(
+    secrets: Secrets, gateway: Gateway, answer: tuple[int, dict[str, object]], error: type[StoreError]
+) -> None:
+    gateway.faults.append(answer)
+    with pytest.raises(error) as caught:
+        secrets.get("token")
+    assert caught.value.hint
+    assert "made-up" not in f"{caught.value} {caught.value.hint}"
+
+
+def test_a_warning_hides_no_reason(secrets: Secrets, gateway: Gateway) -> None:
+    """kubectl prints those of the server, such as a policy's, above it."""
+    gateway.warning = "a policy wants labels"
+    assert secrets.get("com.example.warned", "absent") is None
+    gateway.faults.append(refusal(422, "Invalid"))
+    with pytest.raises(ConflictError):
+        secrets.get("com.example.warned", "absent")
+
+
+def test_more_than_an_object_holds_is_refused_and_the_old_value_stays(secrets: Secrets) -> None:
+    secrets.set("com.example.full", "one", "x")
+    with pytest.raises(TooLongError):
+        secrets.set("com.example.full", "two", "x" * (1 << 20))
+    assert secrets.get_many("com.example.full") == {"one": "x"}
+
+
+def test_a_write_whose_answer_got_lost_is_found_by_reading(
+    secrets: Secrets, cluster: Namespace, gateway: Gateway
+) -> None:
+    secrets.set("com.example.lost", "one", "x")
+    read_first = cluster.server.call("GET", f"{cluster.path}/secrets/com.example.lost")
+    gateway.faults += [(200, read_first), None]
+    assert secrets.delete("com.example.lost", "one") is True
+    assert secrets.get("com.example.lost", "one") is None
+
+
+def test_another_writer_is_not_overwritten(secrets: Secrets, cluster: Namespace, gateway: Gateway) -> None:
+    secrets.set("com.example.both", "one", "x")
+    before = cluster.server.call("GET", f"{cluster.path}/secrets/com.example.both")
+    secrets.set("com.example.both", "two", "y")
+    gateway.faults.append((200, before))  # a read that is older than the other's write
+    secrets.set("com.example.both", "three", "z")
+    assert secrets.get_many("com.example.both") == {"one": "x", "two": "y", "three": "z"}
+
+
+def test_lists_come_in_pages(secrets: Secrets, cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.stores.kubernetes.store.PAGE", 2)
+    for number in range(5):
+        cluster.create("secrets", f"page{number}", stringData={"one": "x"})
+    cluster.create("secrets", "of-a-program", stringData={"one": "x"}, type="helm.sh/release.v1")
+    with Secrets("k8s", interactive=False, timeout=60) as everything:
+        assert [info.service for info in everything.list()] == [f"page{number}" for number in range(5)]
+
+
+@pytest.mark.filterwarnings("ignore:the service name")
+def test_the_server_accepts_encoded_names(secrets: Secrets) -> None:
+    for name in NAMES:
+        secrets.set(name, name, "x")
+        assert secrets.get_many(name) == {name: "x"}
+
+
+def test_what_one_may_not_do_is_known(store: KubernetesStore, cluster: Namespace) -> None:
+    terms = Terms(Deadline(60), False)
+    cluster.log_in({"secrets": "get", "secrets:ours": "update"})
+    assert blocking.run(store.refused("theirs", ["a", "b"], terms, deletes=False)) == {"a", "b"}
+    assert blocking.run(store.refused("ours", ["a"], terms, deletes=True)) == set()

@@ -1,0 +1,90 @@
+"""A project's source that names its OpenBao server, its path there, and who logs in."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.errors import AccessDeniedError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.testing import IsolatedSecrets
+from harness.command_line import CommandLine
+from harness.servers.openbao import Development
+from project.resolution.projects import Shop
+
+_PROJECT = """[profiles.prod]
+inherits = ["default"]
+[sources.company]
+kind = "openbao"
+address = "{address}"
+path = "secret/team/{{profile}}"
+auth = {{ role_id = "store:bao/role-id", secret_id = "store:bao/secret-id" }}
+[secrets.DB]
+chain = ["company"]
+"""
+
+
+@pytest.fixture
+def login(server: Development) -> dict[str, str]:
+    """An AppRole that may read the team's entries, and what logs in as one."""
+    if "approle/" not in server.cli("auth", "list"):
+        server.cli("auth", "enable", "approle")
+    server.api("PUT", "sys/policies/acl/team", {"policy": 'path "secret/*" { capabilities = ["read", "list"] }'})
+    server.cli("write", "auth/approle/role/team", "token_policies=team")
+    server.cli("kv", "put", "secret/team/prod/db", "value=made-up")
+    return {
+        "bao/role-id": server.cli("read", "-field=role_id", "auth/approle/role/team/role-id"),
+        "bao/secret-id": server.cli("write", "-f", "-field=secret_id", "auth/approle/role/team/secret-id"),
+    }
+
+
+def _shop(server: Development, login: dict[str, str], *, allowed: bool) -> Shop:
+    shop = Shop(_PROJECT.format(address=server.address), named=["prod"], allowed=allowed)
+    for name, value in login.items():
+        run(shop.operations.set(Ref("shop", name), Secret(value)))
+    return shop
+
+
+@pytest.mark.long
+def test_the_user_s_entries_log_in_at_the_server_of_the_file(server: Development, login: dict[str, str]) -> None:
+    shop = _shop(server, login, allowed=True)
+    assert shop.values() == {"DB": "made-up"}
+    shop.resolver.close()
+
+
+@pytest.mark.long
+def test_a_project_that_nobody_allowed_sends_no_login_anywhere(server: Development, login: dict[str, str]) -> None:
+    outcome = _shop(server, login, allowed=False).outcomes()["DB"]
+    assert isinstance(outcome.error, AccessDeniedError)
+    assert "fw allow" in str(outcome.error.hint)
+
+
+@pytest.mark.long
+def test_a_login_that_is_missing_is_named(server: Development, login: dict[str, str]) -> None:
+    shop = _shop(server, {"bao/role-id": login["bao/role-id"]}, allowed=True)
+    assert "source company needs its secret_id" in str(shop.outcomes()["DB"].error)
+    shop.resolver.close()
+
+
+@pytest.mark.long
+def test_scan_searches_for_the_values_of_the_server(
+    server: Development, login: dict[str, str], command: CommandLine
+) -> None:
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\nservice = "shop"\n' + _PROJECT.format(address=server.address)
+    )
+    (command.directory / "leak.txt").write_text("made-up")
+    for name, value in login.items():
+        assert command("set", name, "--service", "shop", stdin=value.encode()).status == 0
+    done = command("scan", "leak.txt")
+    assert (done.status, "cannot search the source company" in done.err, "fw allow" in done.err) == (21, True, True)
+    assert [command("allow", *more).status for more in ((), ("--profile", "prod"))] == [0, 0]
+    done = command("scan", "leak.txt")
+    assert (done.status, b"DB (team/prod)" in done.out) == (20, True), done
+
+
+def test_an_isolated_test_reaches_no_server(isolated_secrets: IsolatedSecrets) -> None:
+    run(Operations(isolated_secrets.store).set(Ref("team/prod", "db"), Secret("isolated")))
+    shop = Shop(_PROJECT.format(address="https://bao.invalid"), named=["prod"], allowed=True)
+    assert shop.values() == {"DB": "isolated"}

@@ -1,0 +1,256 @@
+"""Values that others write into the engine, rights that its operators withhold, and its errors."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.main import main
+from factorywager.cli.secrets.purging import purge
+from factorywager.errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    FactoryWagerError,
+    NotFoundError,
+    TooLongError,
+    UnavailableError,
+)
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.model import Ref
+from factorywager.stores import remote
+from factorywager.stores.openbao import store as module
+from factorywager.stores.openbao.store import OpenBaoStore
+from factorywager.stores.store import Terms
+from harness.servers.openbao import TOKEN, Development
+from harness.servers.web_server import WebServer
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.team"
+
+
+@pytest.fixture
+def secrets(store: OpenBaoStore, server: Development) -> Secrets:
+    """With nothing left of an earlier test."""
+    server.api("DELETE", f"secret/metadata/{SERVICE}/db")
+    return Secrets(store, timeout=30, interactive=False)
+
+
+@pytest.mark.long
+def test_openbaos_own_command_reads_and_writes_the_same_entries(secrets: Secrets, server: Development) -> None:
+    secrets.set(SERVICE, "db", "öne\ntwo")
+    assert server.cli("kv", "get", "-field=value", f"secret/{SERVICE}/db") == "öne\ntwo"
+    server.cli("kv", "put", f"secret/{SERVICE}/db", "value=three")
+    assert secrets.get(SERVICE, "db") == "three"
+    server.cli("kv", "put", "secret/team/app/db", "value=deep")
+    server.cli("kv", "put", "secret/top", "value=high")
+    assert (secrets.get("team/app", "db"), secrets.get("/", "top")) == ("deep", "high")
+    assert {("team/app", "db"), ("/", "top")} <= {(info.service, info.name) for info in secrets.list()}
+
+
+def test_a_purge_leaves_no_version_on_the_server(secrets: Secrets, server: Development) -> None:
+    for value in ("made-up one", "made-up two"):
+        secrets.set(SERVICE, "db", value)
+    run(purge(secrets.operations, Ref(SERVICE, "db")))
+    assert server.api("GET", f"secret/metadata/{SERVICE}/db")[0] == 404
+    assert server.api("GET", f"secret/data/{SERVICE}/db?version=1")[0] == 404
+
+
+def test_what_was_deleted_there_is_missing_here_and_can_be_brought_back(secrets: Secrets, server: Development) -> None:
+    for value in ("one", "two"):
+        secrets.set(SERVICE, "db", value)
+    server.cli("kv", "delete", f"secret/{SERVICE}/db")
+    assert secrets.get(SERVICE, "db") is None
+    assert "db" not in [info.name for info in secrets.list(SERVICE)]
+    assert [(version.number, version.current) for version in secrets.versions(SERVICE, "db")] == [(1, False)]
+    secrets.restore(SERVICE, "db", number=1)
+    assert secrets.get(SERVICE, "db") == "one"
+    assert secrets.delete(SERVICE, "db")
+    server.cli("kv", "undelete", "-versions=3", f"secret/{SERVICE}/db")
+    assert secrets.get(SERVICE, "db") == "one"
+
+
+@pytest.mark.long
+def test_other_fields_stay(secrets: Secrets, server: Development) -> None:
+    path = f"secret/{SERVICE}/db"
+    server.cli("kv", "put", path, "value=one", "owner=ops")
+    secrets.set(SERVICE, "db", "two")
+    assert json.loads(server.cli("kv", "get", "-format=json", path))["data"]["data"] == {"value": "two", "owner": "ops"}
+    server.cli("kv", "put", path, "user=app", "password=made-up")
+    assert json.loads(secrets.get(SERVICE, "db") or "") == {"user": "app", "password": "made-up"}
+    with pytest.raises(ConflictError) as caught:
+        secrets.set(SERVICE, "db", "three")
+    assert "kv patch" in (caught.value.hint or "")
+    assert server.cli("kv", "get", "-field=password", path) == "made-up"
+
+
+def test_the_command_line_finds_the_server(
+    server: Development, store: OpenBaoStore, capfd: pytest.CaptureFixture[str]
+) -> None:
+    server.cli("kv", "put", f"secret/{SERVICE}/app", "password=made-up")
+    assert main(["get", "--store", "openbao:///secret", "--service", SERVICE, "app"]) == 0
+    assert capfd.readouterr().out.strip() == '{"password": "made-up"}'
+
+
+def test_a_server_that_is_far_away_is_asked_for_several_at_a_time(
+    secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(remote, "_PARALLEL_THRESHOLD", -1)
+    values = {f"name{number}": f"value {number}" for number in range(20)}
+    secrets.set_many("com.example.far", values)
+    assert secrets.get_many("com.example.far") == values
+    assert secrets.get_many("com.example.far", ["name1", "absent", "name12"]) == {
+        "name1": "value 1",
+        "name12": "value 12",
+    }
+    rules = 'path "secret/data/com.example.far/name1*" {capabilities = ["read"]}'
+    monkeypatch.setenv("BAO_TOKEN", _token(server, "some", rules))
+    secrets.close()
+    with pytest.raises(AccessDeniedError):
+        secrets.get_many("com.example.far", list(values))
+
+
+def test_lists_come_in_pages(secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
+    names = [f"name{number}" for number in range(6)]
+    secrets.set_many("com.example.pages", dict.fromkeys(names, "x"))
+    secrets.set("com.example.pages/deeper", "name9", "x")
+    for size in (1, 2, 3, 7, 8):  # 7 things are there: a last page that is full, and one that is not
+        monkeypatch.setattr(module, "_PAGE", size)
+        assert [info.name for info in secrets.list("com.example.pages")] == names
+
+
+def test_a_policy_that_knows_no_detailed_lists(
+    secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A policy without the detailed lists, as most are, because HashiCorp Vault has no such lists."""
+    secrets.set_many("com.example.plain", {"a": "1", "b": "2", "gone": "3"})
+    secrets.delete("com.example.plain", "gone")
+    monkeypatch.setenv("BAO_TOKEN", _token(server, "reader", 'path "secret/*" {capabilities = ["read", "list"]}'))
+    secrets.close()
+    detailed = secrets.list("com.example.plain")
+    rules = 'path "secret/data/*" {capabilities = ["read"]} path "secret/metadata/*" {capabilities = ["read", "list"]}'
+    monkeypatch.setenv("BAO_TOKEN", _token(server, "plain", rules))
+    secrets.close()
+    assert secrets.list("com.example.plain") == detailed
+    assert [info.name for info in detailed] == ["a", "b"]
+    assert secrets.get_many("com.example.plain") == {"a": "1", "b": "2"}
+    assert secrets.list("com.example.nobody") == []
+    with pytest.raises(AccessDeniedError) as caught:
+        secrets.set("com.example.plain", "a", "made-up")
+    assert "made-up" not in f"{caught.value} {caught.value.hint}"
+
+
+def _token(server: Development, name: str, rules: str) -> str:
+    assert server.api("PUT", f"sys/policies/acl/{name}", {"policy": rules})[0] == 204
+    return str(server.api("POST", "auth/token/create", {"policies": [name]})[1]["auth"]["client_token"])
+
+
+def test_doctor(server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    def findings() -> list[tuple[str, str]]:
+        return [(each.state, each.what) for each in run(store.examine(Terms(Deadline(30), False)))]
+
+    assert findings() == [("ok", "server"), ("ok", "token"), ("ok", "engine")]
+    store.close()
+    monkeypatch.setenv("BAO_TOKEN", "s.made-up")
+    assert findings() == [("ok", "server"), ("problem", "OpenBao")]
+    monkeypatch.delenv("BAO_ADDR")
+    assert findings() == []
+
+
+# --- what is wrong ------------------------------------------------------------------------------------
+
+WRONG: dict[str, tuple[dict[str, str], str, type[FactoryWagerError], str]] = {
+    "a token that is not valid": ({"BAO_TOKEN": "s.made-up"}, "", AuthenticationError, "bao login"),
+    "no token": ({"BAO_TOKEN": ""}, "", AuthenticationError, "bao login"),
+    "no engine": ({}, "/nowhere", UnavailableError, "openbao://HOST/MOUNT"),
+    "another engine": ({}, "/cubbyhole", UnavailableError, "openbao://HOST/MOUNT"),
+    "an engine without versions": ({}, "/old", UnavailableError, "enable-versioning"),
+    "no namespace": ({"BAO_NAMESPACE": "nowhere"}, "", UnavailableError, "BAO_NAMESPACE"),
+    "no server": ({"BAO_ADDR": "http://127.0.0.1:1"}, "", UnavailableError, ""),
+    "no address": ({"BAO_ADDR": "", "VAULT_ADDR": "http://127.0.0.1:1"}, "", ArgumentValueError, "BAO_ADDR"),
+    "no TLS": ({"BAO_ADDR": "http://bao.example:8200"}, "", ArgumentValueError, "https://"),
+    "half a certificate": ({"BAO_CLIENT_CERT": "x.pem"}, "", ArgumentValueError, "BAO_CLIENT_KEY"),
+}
+
+
+@pytest.mark.parametrize("what", WRONG)
+def test_a_wrong_configuration_is_an_error_and_never_a_missing_entry(
+    what: str, server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    environment, place, kind, hint = WRONG[what]
+    server.api("POST", "sys/mounts/old", {"type": "kv", "options": {"version": "1"}})
+    for name, value in environment.items():
+        monkeypatch.setenv(name, value)
+    with Secrets(OpenBaoStore(place), timeout=30, interactive=False) as secrets:
+        for call in (secrets.get, secrets.list, lambda *ref: secrets.set(*ref, "made-up-value")):
+            with pytest.raises(kind) as caught:
+                call(*(["com.example.wrong"] if call == secrets.list else ["com.example.wrong", "token"]))
+            said = f"{caught.value} {caught.value.hint}"
+            assert hint in said
+            assert "made-up" not in said
+            assert TOKEN not in said
+
+
+@pytest.mark.long
+def test_a_value_that_is_too_long(secrets: Secrets) -> None:
+    with pytest.raises(TooLongError) as caught:
+        secrets.set(SERVICE, "db", "x" * (33 << 20))
+    assert caught.value.hint
+    assert secrets.get(SERVICE, "db") is None
+
+
+def test_a_version_that_is_gone(secrets: Secrets, server: Development) -> None:
+    secrets.set(SERVICE, "db", "one")
+    server.cli("kv", "destroy", "-versions=1", f"secret/{SERVICE}/db")
+    with pytest.raises(NotFoundError):
+        secrets.restore(SERVICE, "db", number=1)
+
+
+def test_the_token_that_login_has_left(secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("BAO_TOKEN")
+    left = Path.home() / ".vault-token"
+    left.touch(0o600)
+    left.write_text(f"{TOKEN}\n")
+    secrets.set(SERVICE, "db", "one")
+    secrets.close()
+    left.chmod(0o644)
+    with pytest.raises(AccessDeniedError, match="accessible to other users"):
+        secrets.get(SERVICE, "db")
+
+
+def test_a_redirect_to_a_stranger_gets_no_token(monkeypatch: pytest.MonkeyPatch) -> None:
+    def says(head: str) -> Callable[[Any], None]:
+        return lambda connection: connection.sendall(f"HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n".encode())
+
+    stranger = WebServer(says("200 OK"))
+    server = WebServer(says(f"307 Temporary Redirect\r\nLocation: {stranger.url}/v1/secret/data/x/y"))
+    monkeypatch.setenv("BAO_ADDR", server.url)
+    monkeypatch.setenv("BAO_TOKEN", TOKEN)
+    with Secrets(OpenBaoStore(), timeout=0.5, interactive=False) as secrets:
+        with pytest.raises(TimeoutError):
+            secrets.get("x", "y")
+    server.stop()
+    stranger.stop()
+    assert server.connections
+    assert not stranger.connections
+
+
+@pytest.mark.long
+def test_a_mark_of_who_looks_after_an_entry_stays_with_it(store: OpenBaoStore) -> None:
+    service, terms = "com.example.marked", Terms(Deadline(60), False)
+    secrets = Secrets(store, service=service)
+    secrets.set("token", "one")
+    assert run(store.owners(service, terms)) == {}
+    for name in ("token", "later"):
+        run(store.own(Ref(service, name), "me", terms))
+    secrets.set("token", "two")
+    assert run(store.owners(service, terms)) == {"token": "me", "later": "me"}
+    assert secrets.get("later") is None

@@ -1,0 +1,250 @@
+"""The default store is remembered: a process without the keyring fails, and users of earlier releases lose nothing."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import sys
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import UnavailableError
+from factorywager.stores.registry import list_other_local_stores
+from factorywager.system.bus import address
+from harness.command_line import CommandLine
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.terminal import Terminal
+
+pytestmark = pytest.mark.external
+
+SERVICE = "com.example.default"
+
+
+class User:
+    """One home, on a desktop with GNOME Keyring and in a job that has only HOME and PATH."""
+
+    def __init__(self, directory: Path, keyring: GnomeKeyring) -> None:
+        self.desktop, self.job = CommandLine(directory), CommandLine(directory)
+        del self.desktop.env["FACTORYWAGER_HOME"]
+        self.job.env = {name: os.environ[name] for name in ("HOME", "PATH", "LANG") if name in os.environ}
+        self.record = keyring.bus.home / ".local/share/factorywager/default-store"
+
+    def store_as_released(self, store: str, name: str, value: str) -> None:
+        """Earlier releases remembered nothing, and neither does a command that names its store."""
+        assert self.desktop("set", name, "--store", store, "--yes", stdin=value.encode()).status == 0
+        assert not self.record.exists()
+
+    def find_doctor_hints(self) -> list[str]:
+        sections = json.loads(self.desktop("doctor", "--json").out)["sections"]
+        return [each["hint"] for each in sections["auto"] if each["state"] != "ok"]
+
+
+@pytest.fixture
+def user(keyring: GnomeKeyring, tmp_path: Path) -> User:
+    keyring.start()
+    return User(tmp_path, keyring)
+
+
+@pytest.fixture
+def user_bus(keyring: GnomeKeyring, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The test's own bus, where a login session has its bus."""
+    keyring.start()
+    directory = tmp_path / str(os.getuid())
+    directory.mkdir()
+    (directory / "bus").symlink_to(address.session_bus_addresses()[0].path)
+    monkeypatch.setattr(address, "_RUNTIME", str(tmp_path))
+    monkeypatch.delenv("FACTORYWAGER_HOME")
+
+
+def _become_job(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("DBUS_SESSION_BUS_ADDRESS")
+    monkeypatch.delenv("XDG_RUNTIME_DIR")
+
+
+@pytest.mark.parametrize("variable", [None, "FACTORYWAGER_HOME", "XDG_DATA_HOME"])
+def test_a_job_without_the_keyring_fails_and_makes_no_vault(user: User, variable: str | None, tmp_path: Path) -> None:
+    if variable is not None:
+        user.desktop.env[variable] = str(tmp_path / "data")
+    assert user.desktop("set", "token", stdin=b"made-up").status == 0
+    for line in (("get", "token"), ("set", "token"), ("list",)):
+        done = user.job(*line, stdin=b"other")
+        assert (done.status, "cannot reach the keyring" in done.err, "--store vault" in done.err) == (10, True, True)
+    assert list(user.record.parent.glob("vault*")) == []
+    assert user.desktop("get", "token").out == b"made-up\n"
+
+
+def test_the_error_has_the_command_that_changes_the_default(user: User) -> None:
+    user.desktop("set", "token", stdin=b"made-up")
+    (line,) = re.findall(r"`(echo [^`]*)`", user.job("list").err)
+    assert user.job.shell(line).status == 0
+    assert user.job("set", "other", stdin=b"in-the-vault").status == 0
+    assert user.desktop("get", "other").out == b"in-the-vault\n"
+
+
+def test_the_vault_stays_the_default_when_a_keyring_appears(user: User) -> None:
+    assert user.job("set", "token", stdin=b"made-up").status == 0
+    assert user.desktop("get", "token").out == b"made-up\n"
+    user.desktop("set", "other", "--store", "secret-service", stdin=b"named")
+    assert user.desktop("get", "token").out == b"made-up\n"
+
+
+def test_nothing_is_remembered_until_a_secret_is_stored_or_found(user: User) -> None:
+    for line in (("get", "token"), ("set", "token", "--dry-run"), ("doctor",)):
+        user.desktop(*line, stdin=b"made-up")
+        user.job(*line, stdin=b"made-up")
+    user.store_as_released("secret-service", "token", "made-up")
+    assert user.desktop("get", "token").out == b"made-up\n"
+    assert user.record.read_text() == "secret-service\n"
+
+
+def test_after_an_upgrade_undo_data_shows_a_job_that_the_keyring_is_in_use(user: User, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text("API_TOKEN=made-up-8Hq2Zx9LwK4v\n")
+    assert user.desktop("import", "--yes", "--store", "secret-service").status == 0
+    assert user.job("run", "--", "true").status == 10
+    assert not user.record.exists()
+
+
+def test_a_job_that_writes_first_after_an_upgrade_keeps_the_keyring(user: User) -> None:
+    user.store_as_released("secret-service", "token", "in-the-keyring")
+    assert user.job("set", "other", stdin=b"in-the-vault").status == 0
+    assert user.desktop("get", "token").out == b"in-the-keyring\n"
+    assert user.job("get", "other").out == b"in-the-vault\n"
+
+
+@pytest.mark.long
+def test_secrets_in_both_stores_stay_readable_and_doctor_joins_them(user: User, tmp_path: Path) -> None:
+    user.store_as_released("secret-service", "first", "in-the-keyring")
+    user.store_as_released("vault", "second", "in-the-vault")
+    for _ in range(2):
+        assert user.desktop("get", "first").out == b"in-the-keyring\n"
+        assert user.job("get", "second").out == b"in-the-vault\n"
+    (hint,) = user.find_doctor_hints()
+    line = 'fw() { "$0" -m factorywager "$@"; }; ' + hint.split("`")[1]
+    terminal = Terminal(["/bin/sh", "-c", line, sys.executable], env=user.desktop.env, directory=tmp_path)
+    for prompt in ("New backup passphrase", "Type it again", "Passphrase for"):
+        terminal.expect(prompt)
+        terminal.expect(": ")
+        terminal.type("made-up passphrase for a test\n")
+    assert terminal.end() == 0
+    assert user.desktop("get", "first").out + user.desktop("get", "second").out == b"in-the-keyring\nin-the-vault\n"
+    assert user.find_doctor_hints() == []
+    assert user.job("get", "second").status == 10
+
+
+def test_concurrent_first_uses_leave_one_whole_record(user: User) -> None:
+    with ThreadPoolExecutor(4) as pool:
+        results = list(pool.map(lambda name: user.desktop("set", name, stdin=b"made-up"), "abcd"))
+    assert [each.status for each in results] == [0] * 4
+    assert [each.read_text() for each in user.record.parent.glob("default-store*")] == ["secret-service\n"]
+
+
+def test_a_home_that_cannot_be_written_does_not_stop_the_keyring(user: User) -> None:
+    shutil.rmtree(user.record.parent, ignore_errors=True)
+    user.record.parent.parent.mkdir(exist_ok=True)
+    user.record.parent.write_text("a file")
+    assert user.desktop("set", "token", stdin=b"made-up", env={"FACTORYWAGER_HISTORY": "0"}).status == 0
+    assert user.desktop("get", "token").out == b"made-up\n"
+
+
+@pytest.mark.parametrize(
+    ("content", "status", "message"),
+    [(b"volt\n", 14, "to choose again"), (b"2:later", 10, "upgrade"), ("vault\r\n".encode("utf-16"), 0, "")],
+)
+def test_a_record_is_checked(command: CommandLine, content: bytes, status: int, message: str) -> None:
+    home = Path(command.env["FACTORYWAGER_HOME"])
+    home.mkdir(0o700)
+    (home / "default-store").write_bytes(content)
+    done = command("list")
+    assert (done.status, message in done.err) == (status, True)
+    assert command("list", "--store", "vault").status == 0
+
+
+def test_the_other_local_store_is_known_without_opening_it(keyring: GnomeKeyring) -> None:
+    keyring.start()
+    assert list_other_local_stores("vault") == []
+    with Secrets() as secrets, Secrets("vault") as vault:
+        secrets.set(SERVICE, "token", "made-up")
+        assert list_other_local_stores("secret-service") == []
+        vault.set(SERVICE, "token", "other")
+    found = [list_other_local_stores(name) for name in ("secret-service", "vault", "openbao")]
+    assert found == [["vault"], ["secret-service"], []]
+
+
+@pytest.mark.parametrize("has_keyring", [True, False])
+def test_the_name_is_known_before_the_first_operation(keyring: GnomeKeyring, has_keyring: bool) -> None:
+    if has_keyring:
+        keyring.start()
+    with Secrets() as secrets:
+        assert secrets.operations.name == ("secret-service" if has_keyring else "vault")
+
+
+# --- the bus in /run/user ---------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("has_own_home", [True, False])
+def test_a_job_finds_the_bus_of_the_login_session(
+    user_bus: None, has_own_home: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(address, "_has_own_home", lambda: has_own_home)
+    with Secrets() as secrets:
+        secrets.set(SERVICE, "token", "made-up")
+    _become_job(monkeypatch)
+    with Secrets() as secrets:
+        assert secrets.get(SERVICE, "token") == "made-up"
+
+
+def test_a_job_keeps_the_vault_that_an_earlier_release_gave_it(user_bus: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(address, "_has_own_home", lambda: True)
+    for store in ("secret-service", "vault"):
+        with Secrets(store) as secrets:
+            secrets.set(SERVICE, "token", store)
+    _become_job(monkeypatch)
+    with Secrets() as secrets:
+        assert secrets.get(SERVICE, "token") == "vault"
+
+
+@pytest.mark.parametrize("variable", ["HOME", "FACTORYWAGER_HOME"])
+def test_a_process_with_another_home_never_gets_that_bus(
+    user_bus: None, variable: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """This is what keeps every test, with any environment, away from the developer's keyring."""
+    _become_job(monkeypatch)
+    monkeypatch.delenv("HOME")
+    monkeypatch.setenv(variable, str(tmp_path))
+    with pytest.raises(UnavailableError, match="no D-Bus session bus"):
+        address.session_bus_addresses()
+
+
+# --- undo -------------------------------------------------------------------------------------------
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("place", ["desktop", "job"])
+@pytest.mark.parametrize("tool", ["git", "claude"])
+def test_an_integration_is_undone_on_the_default_store(user: User, place: str, tool: str, tmp_path: Path) -> None:
+    command: CommandLine = getattr(user, place)
+    command.env["PATH"] = f"{Path(sys.executable).parent}:{command.env['PATH']}"
+    credentials = Path(command.env["HOME"], ".git-credentials")
+    credentials.write_text(text := "https://me:made-up-token-222@git.example.com\n")
+    (tmp_path / "factorywager.toml").write_text('[project]\nname = "com.example.shop"\n')
+    for options in ((), ("--undo", "--dry-run"), ("--undo",)):
+        user.record.unlink(missing_ok=True)  # as after an upgrade
+        done = command("integrate", tool, *options)
+        assert done.status == 0, done.err
+    assert credentials.read_text() == text
+    assert list(user.record.parent.rglob("auto")) == []
+
+
+def test_the_fixture_with_a_mock_keyring_does_not_use_the_real_vault(fake_secret_service: Callable[[], Any]) -> None:
+    with Secrets() as secrets:
+        secrets.set(SERVICE, "token", "real")
+    fake_secret_service()
+    with Secrets() as secrets:
+        assert secrets.get(SERVICE, "token") is None

@@ -1,0 +1,133 @@
+"""KWallet writes its file seconds after a change, unless it is told to: by then, the value may be nowhere else."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import pytest
+from jeepney import new_method_call
+
+from factorywager.errors import DeadlineError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.model import Ref
+from factorywager.stores.secret_service import kwallet as interface
+from factorywager.stores.secret_service.store import SecretServiceStore
+from factorywager.stores.store import Terms
+from harness.caller import Caller
+from harness.command_line import CommandLine
+from harness.servers.bus import Bus
+from harness.servers.kwallet import ADDRESS, WALLET, KWallet
+
+from .conftest import put
+from .verbs import SERVICE
+
+pytestmark = pytest.mark.external
+
+
+@pytest.fixture
+def wallet(request: pytest.FixtureRequest, bus: Bus) -> Iterator[KWallet]:
+    daemon = KWallet(bus, **getattr(request, "param", {})).start()
+    yield daemon
+    daemon.stop()
+
+
+def test_what_was_moved_from_a_file_outlives_a_kill(wallet: KWallet, command: CommandLine) -> None:
+    command.env["FACTORYWAGER_STORE"] = "secret-service"
+    file = command.directory / ".env"
+    file.write_text("API_TOKEN=made-up-secret-17_aZ93kQ\n")
+    assert command("import").status == 0
+    assert "made-up" not in file.read_text()
+    wallet.restart()
+    assert command("run", "--", "sh", "-c", "echo $API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
+    assert command("import", "--undo").status == 0
+    assert "made-up" in file.read_text()
+
+
+def test_a_vault_whose_key_is_there_outlives_a_kill(wallet: KWallet, command: CommandLine) -> None:
+    command.env["FACTORYWAGER_STORE"] = "secret-service"
+    assert command("vault", "init", "--mode", "sealed").status == 0
+    assert command("set", "--store", "vault", "token", stdin=b"made-up").status == 0
+    wallet.restart()
+    assert command("get", "--store", "vault", "token").out == b"made-up\n"
+
+
+@pytest.mark.parametrize("several", [False, True], ids=["one", "several"])
+def test_a_deleted_value_is_gone_from_the_file(wallet: KWallet, several: bool) -> None:
+    """It stayed there as an item without attributes, which no search finds."""
+    with wallet.raw() as raw:
+        put(raw, "token", b"one")
+    wallet.save()
+    assert wallet.entries() == ["token"]
+    store, terms = SecretServiceStore(), Terms(Deadline(60), False)
+    run(store.delete_many(SERVICE, ["token"], terms) if several else store.delete(Ref(SERVICE, "token"), terms))
+    store.close()
+    wallet.restart()
+    assert wallet.entries() == []
+
+
+@pytest.mark.parametrize("wallet", [{"leave_open": False}], indirect=True)
+def test_the_wallet_stays_open(wallet: KWallet, secrets: Caller) -> None:
+    """Also for who has KWallet close it when no program uses it any more."""
+    for value in ("one", "two"):
+        secrets.set(SERVICE, "token", value)
+        assert wallet.is_open()
+        assert secrets.get(SERVICE, "token") == value
+
+
+def test_nobody_is_asked_who_wants_a_question_for_each_program(wallet: KWallet, secrets: Caller) -> None:
+    wallet.ask_for_each_program()
+    secrets.set(SERVICE, "token", "one")
+    assert wallet.admits("")  # it would wait behind a dialog
+    wallet.restart()
+    assert secrets.get(SERVICE, "token") == "one"
+
+
+@pytest.mark.long
+def test_behind_the_dialog_for_another_program_a_change_waits_for_the_file(
+    bus: Bus, wallet: KWallet, secrets: Caller, open_secrets: Callable[..., Caller]
+) -> None:
+    wallet.ask_for_each_program()
+    with bus.connect() as other:
+        other.send_and_get_reply(new_method_call(ADDRESS, "openAsync", "sxsb", (WALLET, 0, "another", False)))
+        with pytest.raises(DeadlineError):
+            open_secrets("secret-service", interactive=False, timeout=2).set(SERVICE, "token", "one")
+        secrets.set(SERVICE, "token", "two")
+        wallet.restart()
+    assert secrets.get(SERVICE, "token") == "two"
+
+
+def test_a_value_that_a_kill_took_before_it_was_saved_is_stored_again(
+    wallet: KWallet, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The next daemon answers every question about the wallet, and has never seen the value."""
+    save = interface.save
+
+    def after_a_kill(*arguments: object) -> object:
+        monkeypatch.setattr(interface, "save", save)
+        wallet.restart()
+        return save(*arguments)
+
+    monkeypatch.setattr(interface, "save", after_a_kill)
+    secrets = open_secrets("secret-service", interactive=False, timeout=60)
+    secrets.set(SERVICE, "token", "one")
+    assert interface.save is save
+    assert secrets.get(SERVICE, "token") == "one"
+
+
+@pytest.mark.parametrize("there", ["/modules/kwalletd6", "/ksecretd"])
+def test_the_interface_is_found_where_later_versions_have_it(
+    bus: Bus, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch, there: str
+) -> None:
+    """The real kwalletd5 is their double: it answers for the path that their source names, and for no other."""
+    call = interface._call
+    moved = {there: ADDRESS.object_path}
+    monkeypatch.setattr(interface, "_call", lambda path, *rest: call(moved.get(path, "/nowhere"), *rest))
+    wallet = KWallet(bus).start(unlocked=False)
+    try:
+        wallet._login()
+        open_secrets("secret-service", interactive=False, timeout=60).set(SERVICE, "token", "one")  # it is open
+        wallet.restart()
+        assert wallet.entries() == ["token"]  # it was written
+    finally:
+        wallet.stop()

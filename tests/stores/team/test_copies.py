@@ -1,0 +1,419 @@
+"""A secret in both a member's own store and the team file: a change reaches both, or names the one that it missed."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import shutil
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.stores.vault.store import VaultStore
+from harness import protection
+from harness.backups import KEY
+from harness.command_line import CommandLine, Done
+from harness.mocks.issuers import ISSUERS, Issuer
+from harness.terminal import at_terminal
+
+pytestmark = pytest.mark.long
+
+OLD, NEW = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
+TEAM = ("--store", "team")
+
+
+def _succeed(command: CommandLine, *words: str, stdin: str = "") -> Done:
+    done = command(*words, stdin=stdin.encode())
+    assert done.status == 0, done.err
+    return done
+
+
+def _read_values(command: CommandLine) -> tuple[str, str]:
+    """What a program gets on this machine, and what the team gets."""
+    own = _succeed(command, "run", "--", "printenv", "API_TOKEN")
+    return own.out.decode().strip(), _succeed(command, "get", "API_TOKEN", *TEAM).out.decode().strip()
+
+
+def _follow_advice(command: CommandLine, said: str) -> None:
+    _succeed(command, *shlex.split(re.findall(r"run `fw ([^`]+)`", said)[0]))
+
+
+@pytest.fixture
+def shared(command: CommandLine) -> CommandLine:
+    """Only the team file has the value."""
+    (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
+    _succeed(command, "team", "init", "alice")
+    _succeed(command, "import", *TEAM)
+    return command
+
+
+@pytest.fixture
+def synced(command: CommandLine) -> CommandLine:
+    """The member imported the value, and shared it later."""
+    (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
+    for words in (("import",), ("team", "init", "alice"), ("allow",), ("sync", "apply", "--yes")):
+        _succeed(command, *words)
+    return command
+
+
+@pytest.mark.parametrize(("project", "store"), [("shared", ()), ("synced", ()), ("synced", TEAM)])
+def test_set_names_the_command_for_the_other_copy(
+    project: str, store: tuple[str, ...], request: pytest.FixtureRequest
+) -> None:
+    command = request.getfixturevalue(project)
+    said = _succeed(command, "set", "API_TOKEN", *store, stdin=NEW).err
+    assert "still has a different value of API_TOKEN" in said
+    assert _read_values(command) == (NEW, NEW if store else OLD)
+    _follow_advice(command, said)
+    assert _read_values(command) == (NEW, NEW)
+    assert _succeed(command, "run", "--", "true").err == ""
+    assert "warning" not in _succeed(command, "set", "API_TOKEN", stdin=NEW).err
+
+
+def _pull(command: CommandLine, value: str) -> None:
+    """Change the team's value without any trace in the member's home, as `git pull` does."""
+    home = Path(command.env["FACTORYWAGER_HOME"])
+    other = shutil.copytree(home, home.with_name("colleague"))
+    assert command("set", "API_TOKEN", *TEAM, stdin=value.encode(), env={"FACTORYWAGER_HOME": str(other)}).status == 0
+    shutil.rmtree(other)
+
+
+@pytest.mark.parametrize("origin", ["sync", "import", "copy", "rotate", "earlier release"])
+def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: pytest.FixtureRequest) -> None:
+    command = request.getfixturevalue("shared" if origin in ("import", "copy") else "synced")
+    if origin == "import":
+        (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
+        _succeed(command, "import")
+    elif origin == "copy":
+        _succeed(command, "copy", "API_TOKEN", *TEAM, "--to-store", "vault")
+    elif origin == "rotate":
+        _succeed(command, "rotate", "API_TOKEN", "--driver", "generated")
+    elif origin == "earlier release":
+        shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "team-copies"), ignore_errors=True)
+        _succeed(command, "run", "--", "true")
+    _pull(command, NEW)
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
+        done = _succeed(command, *words)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+    assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
+    assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
+    _follow_advice(command, done.err.partition("to update")[2])
+    assert _succeed(command, "run", "--", "true").err == ""
+
+
+def test_an_older_branch_does_not_replace_a_copy(synced: CommandLine) -> None:
+    file = synced.directory / "factorywager.team"
+    older = file.read_bytes()
+    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
+    file.write_bytes(older)
+    assert _read_values(synced) == (NEW, OLD)
+
+
+def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: CommandLine) -> None:
+    assert _succeed(synced, "run", "--", "true").err == ""
+    _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
+    _pull(synced, NEW)
+    differs = "differs from factorywager.team (the team's is newer)"
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
+        done = _succeed(synced, *words)
+        assert (b"my-own-value" in done.out, differs in done.err) == (True, True)
+    checked = _succeed(synced, "check").err
+    assert differs in checked
+    assert "1 warning" in checked
+    assert json.loads(_succeed(synced, "check", "--json").out)["differs_from_team"] == ["API_TOKEN"]
+    found = json.loads(_succeed(synced, "status", "--json").out)["found"][0]
+    assert found["why"] == "differs"
+    _follow_advice(synced, found["detail"])
+    assert _read_values(synced) == (NEW, NEW)
+    assert "no problems found" in _succeed(synced, "check").err
+
+
+def test_a_value_for_one_machine_gets_no_warning(synced: CommandLine) -> None:
+    (synced.directory / "factorywager.local.toml").write_text('[secrets.API_TOKEN]\nchain = ["store"]\n')
+    assert "factorywager.team" not in _succeed(synced, "set", "API_TOKEN", stdin=NEW).err
+    assert _succeed(synced, "run", "--", "true").err == ""
+
+
+@pytest.mark.parametrize(("project", "store"), [("shared", ()), ("synced", ()), ("synced", TEAM)])
+def test_a_leaked_value_is_replaced_everywhere(
+    project: str, store: tuple[str, ...], request: pytest.FixtureRequest
+) -> None:
+    command = request.getfixturevalue(project)
+    _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
+    assert _read_values(command) == (NEW, NEW)
+    assert re.search(rb"fw revoke (API_TOKEN|api-token --store team)`", _succeed(command, "status").out)
+    if not store:
+        _succeed(command, "revoke", "API_TOKEN", "--done")
+        assert b"fw revoke" not in _succeed(command, "status").out
+
+
+def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced: CommandLine) -> None:
+    assert (
+        "Also updated API_TOKEN in factorywager.team"
+        in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    )
+    own, team = _read_values(synced)
+    assert own == team != OLD
+    assert json.loads(_succeed(synced, "sync", "plan", "--json").out)["changes"] == []
+    _succeed(synced, "rotate", "--undo")
+    assert _read_values(synced) == (OLD, OLD)
+
+
+def test_a_rotation_does_not_overwrite_a_different_value_of_the_team(synced: CommandLine) -> None:
+    _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)
+    assert "still has a different value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    assert _read_values(synced)[1] == NEW
+
+
+def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) -> None:
+    _succeed(synced, "set", "API_TOKEN", stdin=NEW)
+    gitlab = Issuer(ISSUERS["GitLab"][1], OLD)
+    try:
+        done = synced("revoke", "API_TOKEN", "--yes", "--at", gitlab.url)
+    finally:
+        gitlab.stop()
+    assert (done.status, gitlab.valid) == (12, {OLD})
+    assert re.search(r"still used by \S+ in factorywager\.team", done.err)
+
+
+def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
+    _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
+    assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
+    said = _succeed(synced, "delete", "API_TOKEN").err
+    (warning,) = [line for line in said.splitlines() if "(store: team)" in line]
+    _follow_advice(synced, warning)
+    assert synced("get", "API_TOKEN").status != 0
+
+
+@pytest.mark.parametrize(("project", "team"), [("shared", NEW), ("synced", OLD)])
+def test_edit_changes_the_value_that_the_project_reads(project: str, team: str, request: pytest.FixtureRequest) -> None:
+    command = request.getfixturevalue(project)
+    script = (
+        f"import pathlib, sys; p = pathlib.Path(sys.argv[1]); p.write_text(p.read_text().replace({OLD!r}, {NEW!r}))"
+    )
+    done = command("edit", "API_TOKEN", env={"VISUAL": shlex.join([sys.executable, "-c", script])})
+    assert done.status == 0, done.err
+    assert _read_values(command) == (NEW, team)
+    assert ("still has a different value" in done.err) is (team == OLD)
+
+
+def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
+    file = shared.directory / "factorywager.toml"
+    file.write_text(file.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { rotate_after = "30d" }'))
+    assert "skipped API_TOKEN (stored in the team file)" in _succeed(shared, "rotate", "--due").err
+
+
+def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: CommandLine) -> None:
+    env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
+    assert (
+        "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
+    )
+    done = shared("run", "--", "printenv", "API_TOKEN", env=env)
+    assert (done.out.decode().strip(), done.err) == (NEW, "")
+
+
+def test_deleting_the_team_s_copy_names_the_member_s_own(synced: CommandLine) -> None:
+    said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
+    assert "store still has API_TOKEN, so `fw run` will still use it" in said
+    _follow_advice(synced, said)
+    assert synced("get", "API_TOKEN").status != 0
+
+
+def test_a_named_service_and_a_profile_are_compared_too(synced: CommandLine) -> None:
+    service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
+    with (synced.directory / "factorywager.toml").open("a") as file:
+        file.write("\n[profiles.staging]\n")
+    assert "still has a different value" in _succeed(synced, "set", "--service", service, "api-token", stdin=NEW).err
+    for store, value in (((), OLD), (TEAM, NEW)):
+        _succeed(synced, "set", "--service", f"{service}/staging", "api-token", *store, stdin=value)
+    run = ("run", "--profile", "staging", "--", "printenv", "API_TOKEN")
+    _follow_advice(synced, _succeed(synced, *run).err)
+    done = _succeed(synced, *run)
+    assert (done.out.decode().strip(), done.err) == (NEW, "")
+
+
+@pytest.mark.parametrize("own", [True, False], ids=["in both stores", "only in the team file"])
+@pytest.mark.parametrize(
+    ("variable", "words", "given"),
+    [
+        ("DB_PASSWORD", "store-db -", f"postgresql://app:{NEW}@db.example.com:5432/shop"),
+        ("TIER_API_TOKEN", "store-token", NEW),
+        ("JWT_SIGNING_KEY", "generate-jwt --force", ""),
+    ],
+)
+def test_the_shortcuts_name_the_team_s_copy(
+    command: CommandLine, variable: str, words: str, given: str, own: bool
+) -> None:
+    (command.directory / ".env").write_text(f"{variable}={OLD}\n")
+    _succeed(command, "team", "init", "alice")
+    _succeed(command, "import", *TEAM)
+    if own:
+        _succeed(command, "copy", variable, *TEAM, "--to-store", "vault")
+    said = _succeed(command, *words.split(), stdin=given).err
+    assert f"factorywager.team still has a different value of {variable}" in said
+    _follow_advice(command, said)
+    assert OLD.encode() not in _succeed(command, "get", variable, *TEAM).out
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "copy fresh API_TOKEN --yes",
+        "rename fresh API_TOKEN --yes",
+        "rename API_TOKEN retired",
+        "purge API_TOKEN --yes",
+        "delete {reference}",
+        "migrate new.env --all --force",
+        "import --undo",
+    ],
+)
+def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: CommandLine, words: str) -> None:
+    service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
+    (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
+    _succeed(synced, "set", "fresh", stdin=NEW)
+    said = _succeed(synced, *words.format(reference=f"fw://{service}/api-token").split()).err
+    assert len(re.findall(r"factorywager.team still has|\(store: team\)", said)) == 1, said
+
+
+def test_restoring_a_backup_names_the_team_s_copy(synced: CommandLine) -> None:
+    (synced.directory / "key").write_text(f"{KEY}\n")
+    _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
+    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
+    _succeed(synced, "purge", "API_TOKEN", "--yes")
+    assert "still has a different value" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+
+
+def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
+    assert "still has" not in _succeed(synced, "rename", "API_TOKEN", "--to-store", "team").err
+
+
+def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
+    manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
+        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw sync apply backup` to update it") == 1
+    assert "`fw sync plan backup` to see" in _succeed(command, "delete", "API_TOKEN").err
+
+
+def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:
+    _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
+    said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
+    assert "/remote in factorywager.team also contains the old value" in said
+
+
+def _plan(command: CommandLine) -> list[str]:
+    return [each["action"] for each in json.loads(command("sync", "plan", "--json").out)["changes"]]
+
+
+@pytest.mark.parametrize("value", [NEW, OLD], ids=["a new value", "the value of the last sync"])
+def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> None:
+    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    _pull(synced, value)
+    assert "is outdated" in _succeed(synced, "run", "--", "true").err
+    _succeed(synced, "sync", "apply")
+    assert _succeed(synced, "run", "--", "true").err == ""
+    assert _read_values(synced) == (value, value)
+    _succeed(synced, "sync", "undo")
+    assert _plan(synced) in (["pull"], ["conflict"])  # the old value is not pushed
+
+
+@pytest.mark.parametrize(
+    ("changes", "action"),
+    [
+        (["set"], "push"),
+        (["delete"], "delete-there"),
+        (["delete --store team"], "delete-here"),
+        (["set", ""], "conflict"),
+    ],
+)
+def test_sync_knows_that_a_rotation_made_both_equal(synced: CommandLine, changes: list[str], action: str) -> None:
+    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    for words in changes:
+        if words:
+            _succeed(synced, *words.split(), "API_TOKEN", stdin="my-own-value")
+        else:
+            _pull(synced, NEW)
+    assert _plan(synced) == [action]
+
+
+def test_run_knows_what_sync_found_equal(synced: CommandLine) -> None:
+    _succeed(synced, "set", "API_TOKEN", stdin=NEW)
+    _pull(synced, NEW)
+    assert "already in sync" in _succeed(synced, "sync", "apply").err
+    _pull(synced, OLD)
+    assert _read_values(synced) == (OLD, OLD)
+
+
+@pytest.fixture
+def protected(synced: CommandLine) -> CommandLine:
+    """The member's copy is protected."""
+    with closing(VaultStore()) as store:
+        protection.create_key(store)
+    _succeed(synced, "protect", "API_TOKEN")
+    return synced
+
+
+def _unlock(command: CommandLine, *words: str) -> str:
+    terminal = at_terminal(command, *words)
+    terminal.expect("assphrase")
+    terminal.expect(":")
+    terminal.type(f"{protection.PASSPHRASE}\n")
+    assert terminal.end() == 0, terminal.screen
+    return terminal.screen
+
+
+def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: CommandLine) -> None:
+    assert "no problems found" in _succeed(protected, "check").err
+    _pull(protected, NEW)
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
+        done = _succeed(protected, *words)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+    assert "is outdated" in _succeed(protected, "check").err
+    assert b"is outdated" in _succeed(protected, "status").out
+    _follow_advice(protected, done.err.partition("to update")[2])
+    assert "no problems found" in _succeed(protected, "check").err
+    assert protected("get", "API_TOKEN").status == 5
+    assert NEW in _unlock(protected, "get", "API_TOKEN")
+
+
+def test_a_protected_copy_without_a_record_warns_until_compared(protected: CommandLine) -> None:
+    records = Path(protected.env["FACTORYWAGER_HOME"], "team-copies")
+    shutil.rmtree(records)
+    assert "is protected, and may differ" in _succeed(protected, "check").err
+    assert "differ" not in _unlock(protected, "run", "--", "true")
+    assert "no problems found" in _succeed(protected, "check").err
+    shutil.rmtree(records)
+    _pull(protected, NEW)
+    assert "differs from factorywager.team" in _unlock(protected, "run", "--", "true")
+
+
+def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) -> None:
+    assert "Also updated API_TOKEN" in _unlock(protected, "rotate", "API_TOKEN", "--driver", "generated")
+    team = _succeed(protected, "get", "API_TOKEN", *TEAM).out.decode().strip()
+    assert team != OLD
+    assert "no problems found" in _succeed(protected, "check").err
+    assert team in _unlock(protected, "get", "API_TOKEN")
+
+
+def test_the_advice_to_share_a_protected_value_works(protected: CommandLine) -> None:
+    said = _succeed(protected, "set", "API_TOKEN", stdin=NEW).err
+    unprotect, share = map(shlex.split, re.findall(r"`fw ([^`]+)`", said))
+    _unlock(protected, *unprotect)
+    _succeed(protected, *share)
+    assert _read_values(protected) == (NEW, NEW)
+
+
+def test_a_copy_under_the_variable_s_name_is_compared_too(shared: CommandLine) -> None:
+    service = json.loads(_succeed(shared, "get", "API_TOKEN", "--json").out)["service"]
+    with Secrets("vault") as secrets:  # as a Bun program stores it
+        secrets.set(service, "API_TOKEN", OLD)
+    assert _succeed(shared, "run", "--", "true").err == ""
+    _pull(shared, NEW)
+    done = _succeed(shared, "run", "--", "printenv", "API_TOKEN")
+    assert (done.out.decode().strip(), "is outdated" in done.err) == (NEW, True)
+    _follow_advice(shared, done.err.partition("to update")[2])
+    assert _succeed(shared, "run", "--", "true").err == ""

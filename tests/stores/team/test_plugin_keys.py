@@ -1,0 +1,120 @@
+"""Age plugin keys in team files and backups. The plugin is a mock; the real `age` opens the same files."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.stores.team.file import FILE, decode_team_file, encode_team_file
+from harness.age_keys import create_age_key
+from harness.command_line import CommandLine
+from harness.mocks.age_plugin_mock import PIN, encode_bech32, generate_key, install_plugin
+from harness.parts import require
+from harness.team import begin
+from harness.terminal import at_terminal
+
+pytestmark = pytest.mark.long
+
+GET = ("get", "token", "--store", "team")
+
+
+@pytest.fixture
+def plugin(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = install_plugin(tmp_path_factory.mktemp("plugins"))
+    command.env["PATH"] = f"{path.parent}{os.pathsep}{command.env['PATH']}"
+    command.env["MOCK_PLUGIN_LOG"] = str(path.with_name("log"))
+    return path
+
+
+def write_key(command: CommandLine, name: str = "key") -> str:
+    text, public = generate_key()
+    (command.directory / name).touch(0o600)
+    (command.directory / name).write_text(text)
+    return public
+
+
+def run_age(command: CommandLine, *arguments: str, stdin: bytes = b"") -> bytes:
+    argv = [*require("age"), *arguments]
+    return subprocess.run(
+        argv, input=stdin, capture_output=True, cwd=command.directory, env=command.env, check=True, timeout=60
+    ).stdout
+
+
+def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandLine, plugin: Path) -> None:
+    begin(command)
+    public = write_key(command)
+    carol = {"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}
+    assert command("team", "key", env=carol).out.decode().strip() == public
+    assert "not a member" in command(*GET, env=carol).err
+    assert command("team", "add", "carol", public).status == 0
+    assert command(*GET, env=carol).out.strip() == command(*GET).out.strip() == b"made-up"
+    (envelope,) = decode_team_file((command.directory / FILE).read_bytes()).envelopes
+    assert run_age(command, "-d", "-i", "key", stdin=envelope) == run_age(
+        command, "-d", "-i", "identity", stdin=envelope
+    )
+    locked = command(*GET, env={**carol, "MOCK_PLUGIN": "pin"})
+    assert (locked.status, "prompting is not possible" in locked.err) == (5, True), locked.err
+    terminal = at_terminal(command, "team", "remove", "bob", MOCK_PLUGIN="pin", **carol)
+    terminal.expect("Enter the PIN:")
+    terminal.type(f"{PIN}\n")
+    assert terminal.end() == 0, terminal.screen
+    assert terminal.screen.count("Enter the PIN") == 1
+    assert command(*GET).out.strip() == b"made-up"
+
+
+def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: CommandLine, plugin: Path) -> None:
+    begin(command)
+    file = command.directory / FILE
+    before = decode_team_file(file.read_bytes()).envelopes
+    assert command("team", "add", "carol", write_key(command)).status == 0
+    book = decode_team_file(file.read_bytes())
+    file.write_bytes(encode_team_file(book._replace(envelopes=(*before, *book.envelopes))))  # as after a merge
+    plugin.with_name("log").unlink()
+    for line in (GET, ("team", "list"), ("set", "token", "--store", "team")):
+        assert command(*line, stdin=b"new").status == 0
+    assert not plugin.with_name("log").exists()
+    assert command(*GET, env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}).out.strip() == b"new"
+    plugin.unlink()
+    unchanged = file.read_bytes()
+    done = command("team", "remove", "bob")
+    assert (done.status, "cannot encrypt to carol's key: age-plugin-mock is not installed" in done.err) == (10, True)
+    assert file.read_bytes() == unchanged
+    assert command("team", "remove", "carol").status == 0
+
+
+def test_a_team_identity_without_its_public_key_is_explained(command: CommandLine, plugin: Path) -> None:
+    write_key(command)
+    (command.directory / "key").write_text(generate_key()[0].split()[-1])
+    done = command("team", "init", "carol", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"})
+    assert (done.status, "# Recipient:" in done.err) == (2, True), done.err
+
+
+def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Path) -> None:
+    assert command("set", "token", stdin=b"one").status == 0
+    public, (native, other) = write_key(command), create_age_key()
+    assert command("vault", "backup", "file", "--to", public, "--to", other).status == 0
+    contents = run_age(command, "-d", "-i", "key", "file")
+    (command.directory / "again").write_bytes(run_age(command, "-r", public, stdin=contents))
+    for name in ("file", "again"):
+        assert "1 already matched" in command("vault", "restore", name, "--key", "key").err
+    assert "the key of an age plugin" in command("vault", "restore", "again").err
+    write_key(command, "other")
+    assert command("vault", "restore", "file", "--key", "other").status == 7
+    plugin.unlink()
+    done = command("vault", "restore", "file", "--key", "key")
+    assert (done.status, "age-plugin-mock is not installed" in done.err) == (10, True)
+    (command.directory / "both").write_text((command.directory / "key").read_text() + native)
+    assert command("vault", "restore", "file", "--key", "both").status == 0
+
+
+def test_no_backup_is_written_if_its_plugin_fails(command: CommandLine, plugin: Path) -> None:
+    public = write_key(command)
+    done = command("vault", "backup", "file", "--to", public, env={"MOCK_PLUGIN": "crash"})
+    assert (done.status, "age-plugin-mock exited unexpectedly" in done.err) == (10, True), done.err
+    done = command("vault", "backup", "file", "--dry-run", "--to", encode_bech32("age1made-up", bytes(33)))
+    assert (done.status, "age-plugin-made-up is not installed" in done.err) == (10, True), done.err
+    assert command("vault", "backup", "file", f"--to={encode_bech32('age1../mock', bytes(33))}").status != 0
+    assert not (command.directory / "file").exists()

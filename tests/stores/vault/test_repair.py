@@ -1,0 +1,327 @@
+"""`vault repair`: what can be read of a damaged vault is saved, what is lost is named and can be set again."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+from pathlib import Path
+
+import pytest
+
+import factorywager.stores.vault as package
+from factorywager.errors import CorruptError, DeadlineError
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.stores.memory import MemoryStore
+from factorywager.stores.store import PLAIN
+from factorywager.stores.vault.pages import PAGE_SIZE
+from factorywager.stores.vault.salvage import RepairResult, lock_page_file
+from factorywager.stores.vault.wire import Mode
+from harness.command_line import CommandLine
+from harness.forks import die_at_line, fork, status_of
+from harness.plugin.repeats import stride
+from stores.vault.workshop import SERVICE, VaultStore, admin, ask, database, problems, put, read, run, terms
+
+VALUES = {f"entry-{number:03}": f"made-up-{number}" * (300 if number % 40 == 0 else 1) for number in range(120)}
+PHRASE = "made up phrase"
+ENTRIES_PAGE, VERSIONS_PAGE = 4, 5  # where the two tables begin
+
+
+class Home:
+    """A vault with a few hundred rows.
+
+    Attributes:
+        whole: its database as it was written.
+    """
+
+    def __init__(self, path: Path, mode: Mode) -> None:
+        self.path = path
+        self._keeper = MemoryStore()
+        store = self.open()
+        run(admin(store).init(mode, terms(), ask(PHRASE)))
+        for values in (dict.fromkeys([*VALUES][:30], "made-up-before"), VALUES):
+            secrets = {name: Secret(value) for name, value in values.items()}
+            run(store.set_many(SERVICE, secrets, terms(interactive=True), PLAIN))
+        store.close()
+        self.whole = database(path).read_bytes()
+
+    def open(self) -> VaultStore:
+        return VaultStore(self.path, os_store=self._keeper, passphrase=ask(PHRASE))
+
+    def damage(self, content: bytes) -> None:
+        database(self.path).write_bytes(content)
+
+    def without(self, *pages: int) -> bytes:
+        """The database with nothing in the place of these pages, as a disk returns a sector that it has lost."""
+        pieces = [self.whole[at : at + PAGE_SIZE] for at in range(0, len(self.whole), PAGE_SIZE)]
+        for page in pages:
+            pieces[page - 1] = bytes(PAGE_SIZE)
+        return b"".join(pieces)
+
+
+@pytest.fixture
+def broken(home: Path) -> Home:
+    return Home(home, Mode.KEY_FILE)
+
+
+def check(home: Home) -> RepairResult:
+    """Repair, and hold what was reported against what is there; afterwards everything can be set."""
+    store = home.open()
+    conditions = terms(60, interactive=True)
+    rehearsed = run(store.dry_run_admin.repair(conditions))
+    saved = run(admin(store).repair(conditions))
+    assert rehearsed == saved._replace(aside=None)
+    lost = {each.ref.name for each in saved.lost}
+    there = 0
+    for name, value in VALUES.items():
+        try:
+            found = run(store.get(Ref(SERVICE, name), conditions))
+        except CorruptError:
+            assert name in lost
+            continue
+        assert found is not None or saved.pages, f"{name} is gone, and nothing says so"
+        assert found is None or (found == Secret(value) and name not in lost)
+        there += found is not None
+    assert there == saved.entries
+    run(store.set_many(SERVICE, {name: Secret("again") for name in lost or {"new"}}, conditions, PLAIN))
+    assert run(admin(store).repair(conditions)).lost == []
+    store.close()
+    return saved
+
+
+@pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED, pytest.param(Mode.PASSPHRASE, marks=pytest.mark.long)])
+def test_a_file_that_is_cut_short(home: Path, mode: Mode) -> None:
+    broken = Home(home, mode)
+    broken.damage(broken.whole[: -PAGE_SIZE - 100])
+    saved = check(broken)
+    assert saved.entries > 60
+    assert saved.lost
+    assert saved.aside is not None
+    assert any(path.read_bytes() == broken.whole[: -PAGE_SIZE - 100] for path in Path(saved.aside).iterdir())
+
+
+@pytest.mark.parametrize("size", [0, 100, PAGE_SIZE, PAGE_SIZE + 1454, 2 * PAGE_SIZE, 3 * PAGE_SIZE + 7, 5 * PAGE_SIZE])
+def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
+    """The second page says what the others are."""
+    store = VaultStore(home)
+    put(store, "entry-001", VALUES["entry-001"])
+    store.close()
+    os.truncate(database(home), size)
+    store = VaultStore(home)
+    saved = run(admin(store).repair(terms()))
+    assert (saved.entries, bool(saved.pages or saved.lost)) == ((1, False) if size == 5 * PAGE_SIZE else (0, True))
+    put(store, "entry-001", "again")
+    assert problems(store) == []
+    store.close()
+
+
+@pytest.mark.long
+def test_a_file_that_is_cut_anywhere(broken: Home) -> None:
+    for size in range(0, len(broken.whole), stride(PAGE_SIZE // 2)):
+        broken.damage(broken.whole[:size])
+        check(broken)
+        shutil.rmtree(broken.path)
+        broken = Home(broken.path, Mode.KEY_FILE)
+
+
+def test_a_page_that_cannot_be_read_costs_its_own_rows(broken: Home) -> None:
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
+    assert 60 < check(broken).entries < len(VALUES)
+
+
+def test_without_the_page_of_names_the_last_values_are_the_present_ones(broken: Home) -> None:
+    broken.damage(broken.without(ENTRIES_PAGE))
+    saved = check(broken)
+    assert (saved.entries, saved.lost) == (len(VALUES), [])
+
+
+def test_without_the_map_of_pages_no_value_is_taken_for_the_last_one(broken: Home) -> None:
+    """It says whether a page of values is among the lost ones."""
+    content = bytearray(broken.without(ENTRIES_PAGE))
+    for at in (PAGE_SIZE + 2000, PAGE_SIZE + 3000):
+        content[at] ^= 1
+    broken.damage(bytes(content))
+    store = broken.open()
+    saved = run(admin(store).repair(terms()))
+    (lost,) = saved.lost  # whose name was on that page
+    assert lost.versions
+    assert saved.entries == len(VALUES) - 1
+    store.close()
+
+
+def test_an_earlier_value_does_not_take_the_place_of_a_lost_one(broken: Home) -> None:
+    """Unless its user says so."""
+    store = broken.open()
+    assert read(store, "entry-003") == VALUES["entry-003"]
+    with store.access.writing(terms().deadline) as opened:
+        opened.engine.execute("update versions set sealed = zeroblob(60) where name = 'entry-003' and number = 2")
+    saved = run(admin(store).repair(terms()))
+    ((ref, versions),) = saved.lost
+    assert (ref.name, versions) == ("entry-003", [1])
+    with pytest.raises(CorruptError, match="entry-003"):
+        read(store, "entry-003")
+    assert any("entry-003 has no value" in found for found in problems(store))
+    run(store.restore(ref, 1, terms()))
+    assert read(store, "entry-003") == "made-up-before"
+    assert problems(store) == []
+    store.close()
+
+
+def test_of_several_entries_those_on_whole_pages_are_read(broken: Home) -> None:
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
+    store = broken.open()
+    found = run(store.get_many(SERVICE, None, terms()))
+    assert isinstance(found, PartialValues)
+    assert found.unreadable
+    assert 60 < len(found) == len(VALUES) - len(found.unreadable)
+    assert all(value == Secret(VALUES[name]) for name, value in found.items())
+    store.close()
+
+
+def test_a_repair_waits_for_a_writer(broken: Home) -> None:
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
+    store = broken.open()
+    with lock_page_file(str(database(broken.path)), terms().deadline), pytest.raises(DeadlineError):
+        run(admin(store).repair(terms(0.5)))
+    assert run(admin(store).repair(terms())).lost
+    store.close()
+
+
+def test_a_writer_that_was_there_before_goes_on_in_the_repaired_vault(broken: Home) -> None:
+    writer = broken.open()
+    put(writer, "entry-001", "made-up-newer")
+    content = bytearray(database(broken.path).read_bytes())
+    content[-PAGE_SIZE:] = bytes(PAGE_SIZE)
+    broken.damage(bytes(content))
+    store = broken.open()
+    assert run(admin(store).repair(terms())).lost
+    put(writer, "entry-002", "made-up-later")
+    assert [read(store, name) for name in ("entry-001", "entry-002")] == ["made-up-newer", "made-up-later"]
+    store.close()
+    writer.close()
+
+
+@pytest.mark.long
+def test_a_killed_repair_can_be_repeated(broken: Home) -> None:
+    broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
+    before = shutil.copytree(broken.path, broken.path.with_name("before"))
+    saved = run(VaultStore(before).dry_run_admin.repair(terms()))
+    line, step, status = 1, stride(20), -signal.SIGKILL
+    while status == -signal.SIGKILL:
+
+        def work(line: int = line) -> None:
+            die_at_line(line, package)
+            run(admin(VaultStore(broken.path)).repair(terms()))
+
+        status = status_of(fork(work))
+        store = VaultStore(broken.path)
+        assert run(admin(store).repair(terms()))._replace(aside=None, pages=saved.pages) == saved, line
+        assert read(store, "entry-001") == VALUES["entry-001"], line
+        store.close()
+        shutil.rmtree(broken.path)
+        shutil.copytree(before, broken.path)
+        line += step
+    assert status == 0
+
+
+# --- the command --------------------------------------------------------------------------------
+
+
+def _home(command: CommandLine) -> Path:
+    return Path(command.env["FACTORYWAGER_HOME"])
+
+
+def _done(command: CommandLine, line: str, stdin: bytes = b"", status: int = 0) -> str:
+    done = command(*line.split(), stdin=stdin)
+    assert done.status == status, done
+    return done.out.decode() + done.err
+
+
+def _cut(path: Path, size: int = PAGE_SIZE) -> None:
+    os.truncate(path, path.stat().st_size - size)
+
+
+def test_the_advice_leads_from_the_damage_to_a_vault_that_works(command: CommandLine) -> None:
+    for name in ("one", "two"):
+        _done(command, f"set {name}", b"made-up")
+    _cut(database(_home(command)))
+    assert "fw vault repair" in _done(command, "get one", status=14)
+    assert "fw vault repair" in _done(command, "doctor", status=14)
+    said = _done(command, "vault repair", status=14)
+    assert "lost: com.factorywager.cli/one" in said
+    assert "fw vault restore FILE" in said
+    advice = _done(command, "doctor", status=14)
+    for name in ("one", "two"):
+        line = f"fw set --store vault --service com.factorywager.cli {name}"
+        assert line in advice
+        _done(command, line.removeprefix("fw "), b"again")
+    assert "works" in _done(command, "doctor")
+    assert _done(command, "get one") == "again\n"
+
+
+@pytest.mark.parametrize("length", [1, 32])
+@pytest.mark.parametrize("lost", [["vault.header", "vault-*.copy"], ["vault-*.key", "vault-*.copy"]])
+def test_a_vault_that_nothing_opens_is_moved_only_on_request(
+    command: CommandLine, lost: list[str], length: int
+) -> None:
+    _done(command, "set one", b"made-up")
+    home = _home(command)
+    content = database(home).read_bytes()
+    for pattern in lost:
+        next(home.glob(pattern)).write_bytes(length * b"x")
+    said = command("vault", "repair")
+    assert said.status in (7, 14)
+    assert "fw vault repair --start-anew" in said.err
+    assert database(home).read_bytes() == content
+    _done(command, "vault repair --start-anew", status=14)
+    assert content in [path.read_bytes() for path in (home / "damaged").iterdir()]
+    _done(command, "set one", b"again")
+    assert _done(command, "get one") == "again\n"
+
+
+@pytest.mark.long
+def test_who_has_forgotten_the_passphrase_can_begin_anew(command: CommandLine, tmp_path: Path) -> None:
+    phrase = tmp_path / "phrase"
+    phrase.touch(0o600)
+    phrase.write_text("made up phrase")
+    command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
+    _done(command, "set one", b"made-up")
+    phrase.write_text("another phrase")
+    assert "moving the vault* files to another directory" in _done(command, "vault repair --start-anew", status=7)
+    assert command.shell('mkdir lost && mv "$FACTORYWAGER_HOME"/vault* lost').status == 0
+    _done(command, "set one", b"again")
+    assert _done(command, "get one") == "again\n"
+
+
+def test_records_open_after_an_older_copy_of_the_vault_was_put_back(command: CommandLine, tmp_path: Path) -> None:
+    """The copy has no keys of records that are newer, and they have the only copy of a rotated value."""
+    home = _home(command)
+    _done(command, "set one", b"made-up")
+    files = [path for path in home.iterdir() if path.is_file()]
+    for path in files:
+        shutil.copy2(path, tmp_path)
+    _done(command, "rotate one --driver generated")
+    rotated = _done(command, "get one")
+    (command.directory / ".env").write_text("API_TOKEN=made-up-token\n")
+    _done(command, "migrate --replace .env")
+    for path in files:
+        shutil.copy2(tmp_path / path.name, path)
+    assert command("get", "one").out == b"made-up\n"
+    assert "one" in _done(command, "rotate --status")
+    _done(command, "rotate --undo one")
+    _done(command, "migrate --undo")
+    assert (command.directory / ".env").read_text() == "API_TOKEN=made-up-token\n"
+    assert "made-up" not in rotated
+
+
+def test_records_that_are_damaged_are_repaired_too(command: CommandLine) -> None:
+    _done(command, "set one", b"made-up")
+    _done(command, "rotate one --driver generated")
+    _cut(database(_home(command) / "rotations/vault"))
+    for line in ("rotate --status", "doctor"):
+        assert "fw vault repair" in _done(command, line, status=14)
+    assert "rotations/vault: lost" in _done(command, "vault repair", status=14)
+    _done(command, "rotate --status")
+    _done(command, "doctor")
+    _done(command, "rotate one --driver generated")
