@@ -185,8 +185,8 @@ WRITING = (
 HISTORY = {"middleware.history.store"}
 # Whether the service is that of a project at hand, in which a secret has its variable's name too.
 LABELS = {
-    "cli.secrets.labels", "model.stored_format", "stores.spelling",
-    "project", "cli.project.current", "project.folder_services", "project.location", "cli.secrets.naming",
+    "cli.secrets.labels", "cli.secrets.naming", "model.stored_format", "stores.spelling",
+    "cli.project", "cli.project.current", "project", "project.folder_services", "project.location",
 }  # fmt: skip
 STORES = (
     "stores.secret_service",
@@ -210,10 +210,7 @@ KINDS = {
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES
-        | HISTORY
-        | LABELS
-        | {"migration", "migration.reference_warnings", "addons.backup", "records.deletions"},
+        ENTRIES | HISTORY | LABELS | {"migration", "migration.reference_warnings", "records", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],
@@ -224,14 +221,14 @@ KINDS = {
 # A tool's question reads one entry, of a name that is known or has to be found.
 ANSWERING = ENTRIES - {"cli.secrets", "cli.secrets.commands"} | {
     "middleware.verbs.reading", "cli.terminal", "cli.terminal.secret_input", "model.partial_values",
-    "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper",
+    "addons", "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper",
     "addons.integrations.helpers", "addons.integrations.helpers.lookup", "system.files",
 }  # fmt: skip
 
 # What `run` needs beyond a read, until it has become its command.
 RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
     "middleware.verbs.reading", "model.reference", "model.partial_values",
-    "project", "cli.project.current", "project.location", "project.sources", "project.sources.bulk",
+    "cli.project", "cli.project.current", "project", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.child_environment",
     "running.execution", "running.plan", "running.references", "running.resources",
     "running.recording", "project.delivery_record", "model.digests", "model.wsl",
@@ -294,7 +291,7 @@ def test_a_helper_imports_what_a_read_does_and_its_own_protocol(env: dict[str, s
         f"from factorywager.blocking import secrets; secrets.set('com.factorywager.helpers', {name!r}, 'x')", **env
     )
     imported = _imported(_command("helper", tool, *words.split()), data, **env)
-    asked = {f"addons.integrations.helpers.{name}" for name in ("question", tool)} | {"addons.integrations.registry"}
+    asked = {f"addons.integrations.helpers.{name}" for name in ("request", tool)} | {"addons.integrations.registry"}
     assert sorted(_own(imported) - ANSWERING) == sorted(asked)
     assert set(_among(imported, DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime"})) <= besides
 
