@@ -28,7 +28,7 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 _ROOT = Path(__file__).resolve().parent
 _BUILD = runpy.run_path(str(_ROOT / "src/factorywager/model/build.py"))
-_RECORD = _BUILD["RECORD"]
+_RECORD = _BUILD["BUILD_FILE"]
 _NAMES = ("fw", "factorywager", "git-credential-factorywager", "docker-credential-factorywager")
 
 # Code is matched too, so that nothing inside it is taken for a link.
@@ -128,7 +128,7 @@ class BuildHook(BuildHookInterface):  # type: ignore[type-arg]
             return False
         compiler = shlex.split(os.environ.get("CC") or "cc")
         try:
-            argv = [*compiler, "-O2", "-s", "-o", client, _ROOT / "src/factorywager/ready/client.c"]
+            argv = [*compiler, "-O2", "-s", "-o", client, _ROOT / "src/factorywager/cli/daemon/client.c"]
             subprocess.run(argv, check=True)  # noqa: S603
         except (OSError, subprocess.CalledProcessError) as error:
             if platform:
