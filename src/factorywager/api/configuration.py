@@ -40,7 +40,7 @@ class BoundBody:
         self._service = read_name(service if service is not None else default)
         self._has_legacy_fallback = (
             service is None and self._service != standard_names.SERVICE
-        )  # since 1.3; see `earlier`
+        )  # since 1.3; see `legacy`
         self._has_project_fallback = service is None and not self._has_legacy_fallback  # see `in_project`
 
     def _ref(self, name: str) -> Ref:

@@ -50,7 +50,7 @@ def find_in_store_or_env(
 
     If the store failed and a variable is set, there is one `UnreadableWarning`.  A reference, in either place, is
     followed, so that a file that `migrate --replace` has changed serves as an environment.  If neither the store nor
-    the first variable has it, the store may have it under its other name (`other_names`).
+    the first variable has it, the store may have it under its legacy name (`project.legacy_names`).
 
     Args:
         services: the services that a reference in the variable may name, besides the entry's own.

@@ -1,6 +1,6 @@
 """`Login`: a user and a password, and their place in a URL: ``postgresql://user:password@host/database``.
 
-`matching.accesses` finds logins in everything else that people store.
+`matching.logins` finds logins in everything else that people store.
 """
 
 from __future__ import annotations

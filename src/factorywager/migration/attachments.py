@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from .plan import MigrationPlan
 
 _BATCH: Final = "batch"  # `FileNote.batch`
-_VALUES: Final = "values"  # of an `Edit`, as its files need not have them
+_VALUES: Final = "values"  # of a `PrecomputedEdit`, as its files need not have them
 _MOVED: Final = "moved"  # `FileNote.moved`
 _INODE: Final = "inode"  # of the first file's folder: it survives a move, but not a copy
 
@@ -31,7 +31,7 @@ PUBLIC_NAMES: Final = (_BATCH, _INODE)  # of `encode_attachments`: they hold no 
 
 
 def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
-    """The plan's `Edit` and the identity of its folder, by the names under which they are kept."""
+    """The plan's `PrecomputedEdit` and the identity of its folder, by the names under which they are kept."""
     attachments = {} if (inode := _read_inode(files[0])) is None else {_INODE: inode}
     if plan.edit is None:
         return attachments
@@ -46,7 +46,7 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[s
 
 
 def read_edit_values(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[dict[str, str] | None]:
-    """The values of a migration's `Edit`, by entry; ``None`` if it has none."""
+    """The values of a migration's `PrecomputedEdit`, by entry; ``None`` if it has none."""
     raw = yield from notes.read_attachment(records, journal, _VALUES)
     if raw is None:
         return None

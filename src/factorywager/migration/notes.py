@@ -59,11 +59,11 @@ class FileNote(NamedTuple):
         owner: its owner and group, by number.
         provider: as `MigrationPlan.provider`.
         folder: the one in which the migration was begun, if the file's name does not show it.
-        batch: `Edit.batch`, if the migration is part of an import.
+        batch: `PrecomputedEdit.batch`, if the migration is part of an import.
         manifests: the paths of those that the migration wrote.
         moved: the old and new paths of the migration's files, if their folder has moved.
 
-    The fields from ``folder`` on are kept beside the journal; see `kept`.
+    The fields from ``folder`` on are kept beside the journal; see `attachments`.
     """
 
     given: str | None
@@ -271,7 +271,7 @@ def original_name(number: int) -> str:
 
 
 def edited_name(number: int) -> str:
-    """The name under which a journal keeps its ``number``-th file as an `Edit` leaves it."""
+    """The name under which a journal keeps its ``number``-th file as a `PrecomputedEdit` leaves it."""
     return f"edited/{number}"
 
 

@@ -2,7 +2,7 @@
 
 For each declaration the sources of its chain are asked in order, and the first that has it wins.  A source that
 *failed* ends the search with its error, unless the link says ``on_failure = "next"``; one that *does not have it* does
-not.  Then the stored form becomes the delivered one (`project.manifest.delivered`).  Without a value there is the
+not.  Then the stored form becomes the delivered one (`project.manifest.conversion`).  Without a value there is the
 default, then a generated value.  Composed values come last, in the order in which they need each other.
 
 Under a ``[dotenv]`` table, a variable's line gives the value if no source has one, and for a program in any case.
@@ -110,7 +110,7 @@ class Resolver:
         return self.inheritance.own if self.is_nested else self._environment
 
     def describe_choice(self, modes: Collection[str] = ()) -> str:
-        """See `record.describe_choice`."""
+        """See `delivery_record.describe_choice`."""
         return describe_choice(self.manifest, self._settings or Settings.current(), modes)
 
     @cached_property

@@ -93,7 +93,7 @@ def read_value_file(
         kind = registry.by_name(encrypted)
         try:
             return ValueFile(title, path, kind, raw, kind.read(raw, title, os.environ))
-        except CorruptError:  # sops accepts lines that other parsers reject; see `project.decrypting`
+        except CorruptError:  # sops accepts lines that other parsers reject; see `project.sops_decryption`
             return ValueFile(title, path, kind, raw, ())
     kind = registry.with_secret_fields(wanted or detect_format(raw, title), columns)
     if password is not None and kind.name == keepass.name and keepass.is_database(raw):

@@ -6,7 +6,7 @@ Fingerprints and seals are made under one key and cannot be taken for each other
 A command that only reads calls `find`, which never writes.  `obtain` creates a missing key; only a command whose
 purpose is to leave something behind that must be comparable or verifiable later (a baseline, a sealed report) calls it.
 The key of a ledger is not here: it lies beside the ledger's journal, so that neither can be lost without the other
-(see `records`).
+(see `reader`).
 
 A key of form 1 is 64 hexadecimal digits.  One of a later form begins with its number and a colon.
 """

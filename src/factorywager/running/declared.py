@@ -33,7 +33,7 @@ class DeclaredValues(NamedTuple):
         is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
         settings: those of its dotenv files, unless they are left to a loader.
         spellings: the names as the project has them; see `respell_names`.
-        choice, services: for the record; see `record.describe_choice` and `DotenvDelivery.services`.
+        choice, services: for the record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
         replaced: the variables that `fw` has set before and that must not stay.
     """
 

@@ -46,7 +46,7 @@ class _Decision(NamedTuple):
 
 
 class DefaultStore:
-    """The `Choice` between the system keyring and the vault.
+    """The `StoreChoice` between the system keyring and the vault.
 
     One thread or task decides, and the others wait for it. If it fails or is canceled, the next one decides.
 

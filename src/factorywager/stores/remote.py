@@ -17,7 +17,7 @@ from .store import PLAIN, Options, Terms
 T = TypeVar("T")
 
 _PARALLEL_THRESHOLD: Final = 0.005  # seconds per response; below this, threads cost more than they save
-_MAX_CONCURRENCY: Final = 8  # as many connections as `transports.http` keeps
+_MAX_CONCURRENCY: Final = 8  # as many connections as `system.http` keeps
 _MAX_CONFLICT_BACKOFF: Final = 0.5  # seconds between attempts while other clients are changing a secret
 _MAX_BUSY_BACKOFF: Final = 10.0  # seconds between two requests to a service that is busy
 _MAX_CONNECT_ATTEMPTS: Final = 5  # consecutive attempts without any response

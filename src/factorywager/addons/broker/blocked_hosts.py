@@ -28,7 +28,7 @@ class BlockedHosts:
 
     Args:
         root: the project's directory.
-        report: the descriptor of the file that `containment.network` reads, if the command is sandboxed.
+        report: the descriptor of the file that `sandbox.network` reads, if the command is sandboxed.
         is_allowed: whether the project allows a host and port by now.
     """
 

@@ -143,7 +143,7 @@ def _build_task(resolver: Resolver, declaration: Declaration, ref: Ref) -> Rotat
 
 
 def _pointer_to_member(pointer: str) -> str:
-    """The name that a part of a document has for drivers (`Part.name`), by its JSON pointer (RFC 6901)."""
+    """The name that a part of a document has for drivers (`SecretPart.name`), by its JSON pointer (RFC 6901)."""
     words = [word.replace("~1", "/").replace("~0", "~") for word in pointer.split("/")[1:]]
     return join_key_path(int(word) if word.isdecimal() else word for word in words)
 

@@ -15,7 +15,7 @@ class Mounts:
 
     def __init__(self) -> None:
         self._mounts: dict[str, Sequence[str]] = {}
-        self.pinned_links: list[str] = []  # bubblewrap cannot mount these; see `transports.pinned_links`
+        self.pinned_links: list[str] = []  # bubblewrap cannot mount these; see `pinned_links`
 
     def bind(self, path: str) -> None:
         """Share a directory for reading and writing."""

@@ -125,7 +125,7 @@ class Searcher:
     Attributes:
         reach: the number of bytes before and after an anchor that can matter.
         locked: whether the kernel agreed to keep the forms out of swap.
-        packed: where the beginnings of packed data end that the last search has met (`enclosed`).
+        packed: where the beginnings of packed data end that the last search has met (`embedded`).
 
     Raises:
         UnavailableError: the engine is not installed, or finds nothing on this processor.

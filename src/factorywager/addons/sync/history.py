@@ -126,7 +126,7 @@ class SyncHistory:
         """Write down the entries in step before this run that it may change, before it changes any.
 
         Args:
-            known: the result of `find_common_state`, which `Base` holds by now.
+            known: the result of `find_common_state`, which `SyncBase` holds by now.
             names: of the entries that it may change.
         """
         vault, terms = self._records.vault, self._records.terms()

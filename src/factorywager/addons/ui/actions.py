@@ -21,7 +21,7 @@ RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
 
 _COMMAND: Final = re.compile(r"`fw ([^`]+)`")
-_FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `Gathering` ends a reason
+_FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `OverviewBuilder` ends a reason
 _INTERACTIVE_COMMANDS: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
 
 

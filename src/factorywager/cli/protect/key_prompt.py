@@ -30,7 +30,7 @@ def unlock_key(session: Session, program: Sequence[str] | None, record: KeyRecor
         CanceledError, DeadlineError: the user did not answer.
     """
     purpose = describe_request([label_secret(session, ref) for ref in refs], program or ("fw", session.command))
-    # Redirected streams do not rule out a prompt, as they do for `session.interactive`; only `stop_asking` does.
+    # Redirected streams do not rule out a prompt, as they do for `session.interactive`; only `disable_prompts` does.
     settings = session.settings
     allowed = session.interactive or (settings.interactive is None and not settings.may_prompt)
     return _prompt_for_key(record, purpose, allowed=allowed)

@@ -34,7 +34,7 @@ T = TypeVar("T")
 
 _NUMERIC_SUFFIX: Final = re.compile(
     r"-\d+$"
-)  # the same store at another address: see `ledger.sealed.find_record_directory`
+)  # the same store at another address: see `records.vaults.find_record_directory`
 
 
 class StoreRecords(NamedTuple):

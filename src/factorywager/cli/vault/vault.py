@@ -71,7 +71,7 @@ class VaultOperations:
     ) -> Flow[VaultState]:
         """Give the vault a new key, in ``mode`` or as before; see `VaultAdmin.rekey`.
 
-        The records whose keys are entries of this vault (`ledger`) get new keys too: its old key
+        The records whose keys are entries of this vault (``records/``) get new keys too: its old key
         gave access to theirs.
         """
 

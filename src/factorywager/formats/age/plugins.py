@@ -1,6 +1,6 @@
 """Keys that belong to an age plugin (https://c2sp.org/age-plugin), such as those on a YubiKey.
 
-These are only the keys' texts. `transports.age_plugin` runs the plugin.
+These are only the keys' texts. `system.age_plugin` runs the plugin.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ class DotenvLoader(NamedTuple):
     Attributes:
         name: its name in the manifest.
         title: its name in messages.
-        syntax: the dialect in which it reads values; see `migration.importing.spelling`.
+        syntax: the dialect in which it reads values; see `migration.importing.value_syntax`.
         expands: whether it replaces ``${NAME}`` with that variable of the environment.
         preloadable: whether a preload script can expand references for it; see `preload`.
         file_only: whether it ignores the environment: a value has to come through the file.

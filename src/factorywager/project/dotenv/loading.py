@@ -59,7 +59,7 @@ def load_variables(
                 )
                 if not is_skipped and (override or name not in environment or name in delivery.unset):
                     is_secret = name in file.lines and file.lines[name].form == "reference"
-                    # `arrange` has warned of the references that stay unresolved
+                    # `compute_variables` has warned of the references that stay unresolved
                     if is_secret or not (needs_op(text) or (name in values and text.startswith("fw://"))):
                         variables.setdefault(name, values.get(name, text) if is_secret else text)
     return variables

@@ -174,4 +174,4 @@ MANAGERS: Final[Mapping[str, PasswordManager]] = MappingProxyType(
 )
 
 MANAGER_FORMATS: Final = (*MANAGERS, "pass")
-"""With `pass`, which has no file to import: `running.pass_folders` has it store each entry."""
+"""With `pass`, which has no file to import: `running.pass_export` has it store each entry."""

@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 _TIMEOUT_HINT = "check the screen for a Keychain dialog, answer it and try again, or increase the timeout (timeout=)"
 
-# Let any program of the user read the entry without a prompt (see ``access_list.py``).
+# Let any program of the user read the entry without a prompt (see ``items.py``).
 UNRESTRICTED: Final = Option("unrestricted", False, bool)
 
 Infos = list[Info]  # inside the class, `list` is a method

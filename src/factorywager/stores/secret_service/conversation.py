@@ -42,7 +42,7 @@ class Conversation:
         self.deadline: Deadline = terms.deadline
 
     def ask(self, call: MethodCall) -> Flow[IncomingMessage]:
-        """One call and its result; errors as `checked` raises them."""
+        """One call and its result; errors as `check_reply` raises them."""
         return self.connection.ask(call, self.deadline)
 
     def ask_all(
@@ -51,7 +51,7 @@ class Conversation:
         """Many calls, sent together, and their replies unchecked: one that fails need not fail the others.
 
         Args:
-            arrived: see `Call`.
+            arrived: see `BusCall`.
         """
         return self.connection.ask_all(calls, self.deadline, arrived)
 

@@ -43,7 +43,7 @@ class KeyringDaemon(NamedTuple):
         empties_values: returns an empty value for an item whose value it has lost, instead of an error.
         drops_attributes: ``CreateItem`` may leave an item without attributes as it is, so no search finds it.
         writes_late: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
-        writes_text: keeps a collection without a password as text; see `textual`.
+        writes_text: keeps a collection without a password as text; see `passwordless`.
         strips_marks: removes a leading byte order mark from every text (Qt does).
         stores_xml: keeps names in XML, which cannot hold every character.
         unlock_hint: how a user unlocks it.

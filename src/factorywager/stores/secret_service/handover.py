@@ -5,8 +5,8 @@ Searching for an entry costs GNOME Keyring more than twice as much as reading it
 
 The paths travel with a *listener*: a bus connection that subscribed to the keyring's signals before the paths were
 found, and that nobody reads in between.  The next process calls the keyring over it.  The keyring sends the signals of
-a change before any later reply (`Daemon.orders_signals`), so if the reply is the first message, nothing has changed.
-From then on, the process hears of changes on its own connection (`KnownPaths`).
+a change before any later reply (`KeyringDaemon.orders_signals`), so if the reply is the first message, nothing has
+changed.  From then on, the process hears of changes on its own connection (`KnownPaths`).
 
 GNOME Keyring reloads a replaced file without a signal, so the metadata of its files must be unchanged too.
 """

@@ -55,7 +55,7 @@ def search_service(conversation: Conversation, service: str | None) -> Flow[list
 
 def unlock_default_for_search(conversation: Conversation) -> Flow[None]:
     """Unlock the default collection before a search, if a search of locked collections would show a dialog
-    (`Daemon.search_prompts`).
+    (`KeyringDaemon.search_prompts`).
 
     Raises:
         AccessError: it stays locked.

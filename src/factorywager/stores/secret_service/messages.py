@@ -1,7 +1,7 @@
 """Build the Secret Service API's D-Bus calls, and parse their replies.
 
 Source: Secret Service API draft (freedesktop.org), and libsecret's schema convention for Bun's entries
-(``xdg:schema``).  ``transports`` sends the messages.
+(``xdg:schema``).  ``system/bus`` sends the messages.
 """
 
 from __future__ import annotations

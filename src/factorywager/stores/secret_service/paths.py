@@ -1,7 +1,7 @@
 """`KnownPaths`: the items of entries, remembered from one read to the next until the daemon signals a change.
 
-Some daemons send the signals of a change before the reply to any later call (`Daemon.orders_signals`), and the bus
-keeps the order of one sender's messages.  So every message has a position, a reply proves that every change before
+Some daemons send the signals of a change before the reply to any later call (`KeyringDaemon.orders_signals`), and the
+bus keeps the order of one sender's messages.  So every message has a position, a reply proves that every change before
 that has been heard, and a path that is still known then is still that entry.  `states.ITEM_TRANSITIONS` has an item's
 states.
 """

@@ -75,7 +75,7 @@ class FullVaultEntries(VaultEntries):
         return self._build_full_entry(ref, created, expires, revision, self._versions(ref))
 
     def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction) -> None:
-        """See `Copies.merge_entries`."""
+        """See `TransfersFullEntries.merge_entries`."""
         for each in given:
             made = decide(self.get_full(each.ref), each)
             if made is not None:

@@ -5,7 +5,7 @@
     vault.header               the commit point: names the generation in force
     vault-<generation>.db      the database, with SQLite's rollback journal beside it
     vault-<generation>.key     the key, in key-file mode
-    vault-<generation>.copy    the header again, and the key (`copies`)
+    vault-<generation>.copy    the header again, and the key (`header_copies`)
     vault-<generation>.header  a proposed header: this generation is not in force yet, or it is to be removed
 
 A new generation is complete on disk before its header replaces ``vault.header`` in one step, and the old one is

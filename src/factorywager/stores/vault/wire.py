@@ -222,7 +222,7 @@ def encode_copy(header: VaultHeader, spare: memoryview) -> LockedBuffer:
     """The contents of the header's copy.
 
     Args:
-        spare: what opens the wrapped master key besides its key: see `stores.vault.copies`.
+        spare: what opens the wrapped master key besides its key: see `stores.vault.header_copies`.
     """
     text = encode_header(header)
     copy = LockedBuffer(len(text) + len(spare) + _CHECK_BYTES)

@@ -71,7 +71,7 @@ def _stream(numbers: tuple[int, ...]) -> ProgramStream:
         return ProgramStream(numbers, target, inner, outer, False)
     outer, inner = os.openpty()
     modes = termios.tcgetattr(target)
-    modes[1] &= ~termios.OPOST  # the outer terminal does that; `whole` has its own way
+    modes[1] &= ~termios.OPOST  # the outer terminal does that; `TerminalSession` has its own way
     termios.tcsetattr(inner, termios.TCSANOW, modes)
     copy_size(target, outer)
     return ProgramStream(numbers, target, inner, outer, True)

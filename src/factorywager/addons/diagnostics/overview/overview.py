@@ -24,7 +24,7 @@ class SecretOrigin(NamedTuple):
     """Where a secret of the project is, if not in the store that the overview is about.
 
     Attributes:
-        description: see `Place.description`.
+        description: see `ValueLocation.description`.
         store: as ``--store`` names it; ``None`` if no command can change the value there, as in the environment.
         is_used: whether `get` with the variable's name reads it.
     """

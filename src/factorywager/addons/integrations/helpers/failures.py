@@ -20,7 +20,7 @@ from ....system.files.private import make_directory
 from ....system.files.reading import read_owned
 from ....system.files.writing import append, write_atomically
 
-# The reason for the requests of tools that `tools.integrations` has started: their failures are reported at once.
+# The reason for the requests of tools that `fw integrate` has started: their failures are reported at once.
 VERIFICATION_REASON: Final = "factorywager integrate makes sure of the answer"
 
 _MAX_LOG_SIZE: Final = 1 << 16  # bytes of the file; then only the latest are kept

@@ -29,7 +29,7 @@ class ToolChange(NamedTuple):
         texts: of the files, in the order of `Integrable.paths`; ``None`` for one that is not there and stays so.
         values: what leaves the files for the store, by the names of its entries.
         entry: the entry without which the tool fails from now on, if it is not among ``values``.
-        passwords: what leaves the files too, by service and user, for `tools.passwords`.
+        passwords: what leaves the files too, by service and user, for `integrations.passwords`.
         advice: a step for the user, because no file of the tool can set it.
         warnings: settings that override ours; shown even if no file changes.
     """

@@ -174,7 +174,7 @@ def find_outer_repository(root: str, home: str) -> list[str]:
     repository = None if program is None else find_repository(GitRunner(program), root, home)
     if repository is None or repository.top != root or contains_path(root, repository.common):
         return []
-    return [repository.common] if "/.git/" in f"{repository.common}/" else []  # `covers` recognizes no other name
+    return [repository.common] if "/.git/" in f"{repository.common}/" else []  # `masked_files` knows no other name
 
 
 def passes_through(root: str, path: str) -> bool:

@@ -97,7 +97,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
     change = file.plan_declarations({options.name: options.to_declaration()})
     change.write(rehearse=options.dry_run)
     tree = parse_manifest(change.after, file.display_path)
-    assert isinstance(tree, ValueTree)  # `declaring` has read it again
+    assert isinstance(tree, ValueTree)  # `plan_declarations` has read it again
     line = tree.place((*file.below, "secrets", options.name)).line
     return Result(
         lambda: {
