@@ -16,6 +16,7 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
 _CODES = {letter: code for code, letter in enumerate(sorted(set(_VALUE)), 3)}
 _GLYPHS = "".join(f"{_CODES[letter]:04x}" for letter in _VALUE)
 _OCTAL = "".join(f"\\{ord(letter):03o}" for letter in _VALUE)
+_NOT_OCTAL = r"\8\9"
 _RANGE = f"<0003> <{2 + len(_CODES):04x}> [{' '.join(f'<{ord(letter):04x}>' for letter in _CODES)}]"
 _SHIFTED = "".join(f"{ord(letter) - 29:04x}" for letter in _VALUE)
 _FONT = "<< /Type /Font /Subtype /Type0 /ToUnicode 6 0 R >>"
@@ -49,6 +50,7 @@ _DOCUMENTS: dict[str, bytes] = {
     "pieces with space between them": _pdf(f"BT /F1 9 Tf [({_VALUE[:5]}) 28 ({_VALUE[5:9]}) -3 ({_VALUE[9:]})] TJ ET"),
     "digits of base 85": _pdf(f"BT /F1 9 Tf ({_VALUE}) Tj ET", digits=True),
     "octal escapes": _pdf(f"BT /F1 9 Tf (\\({_OCTAL}\\)) Tj ET"),
+    "escaped digits that are not octal": _pdf(f"BT /F1 9 Tf ({_VALUE.replace('89', _NOT_OCTAL)}) Tj ET"),
     "glyphs": _pdf(_BY_GLYPH, *_IN_FONT, table=_EACH),
     "glyphs, not deflated": _pdf(_BY_GLYPH, *_IN_FONT, table=_EACH, plain=True),
     "glyphs, whose letters are listed in a range": _pdf(_BY_GLYPH, *_IN_FONT, table=_table(_RANGE, kind="range")),

@@ -275,4 +275,4 @@ def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], 
 
 def _unescape(found: re.Match[bytes]) -> bytes:
     escape = found[1]
-    return bytes((int(escape, 8) & 0xFF,)) if escape.isdigit() else _ESCAPED.get(escape[0], escape)
+    return bytes((int(escape, 8) & 0xFF,)) if escape[0] in b"01234567" else _ESCAPED.get(escape[0], escape)
