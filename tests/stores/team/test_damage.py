@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 from collections.abc import Callable
 
@@ -9,7 +10,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.errors import CorruptError, FactoryWagerError, UnreadableWarning
-from factorywager.stores.team.file import FILE
+from factorywager.stores.team.file import FILE, parse_line_names
 from harness import team
 from harness.command_line import CommandLine
 
@@ -150,3 +151,9 @@ def _commit(command: CommandLine) -> None:
     git = ["git", "-c", "user.name=alice", "-c", "user.email=alice@example.com"]
     for words in (["init", "-q"], ["add", FILE], ["commit", "-qm", "Begin"]):
         subprocess.run([*git, *words], cwd=command.directory, check=True, timeout=60)
+
+
+@pytest.mark.parametrize("name", ["plain", 'a"b', "a\\b", "ends\\", "caf\N{LATIN SMALL LETTER E WITH ACUTE}"])
+def test_a_damaged_line_keeps_a_name_with_escapes(name: str) -> None:
+    line = f'{{"service":"{SERVICE}","name":{json.dumps(name)},"cut'
+    assert parse_line_names(line.encode()) == (SERVICE, name)

@@ -52,7 +52,7 @@ _BLOCK: Final = 32  # bytes; a value's length is hidden up to the next multiple
 _END: Final = 0x80  # ISO/IEC 7816-4: ends the value, and zeros fill the block
 _MAX_REPLACED: Final = 12  # predecessors per line: a branch can change an entry this often and still merge
 
-_TEXT: Final = rb'("(?:[^"\\\\]|\\\\.)*")'
+_TEXT: Final = rb'("(?:[^"\\]|\\.)*")'
 _LINE_NAMES: Final = re.compile(rb'\{"(?:member":%b|service":%b,"name":%b),' % (_TEXT, _TEXT, _TEXT))
 
 # Releases before 1.4.0 encrypt to just the first key of a list that starts with an SSH key, and reject any other list.
