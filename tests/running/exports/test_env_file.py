@@ -117,6 +117,14 @@ def test_a_reader_is_told_when_there_are_no_values(project: CommandLine, served:
     assert "cannot provide values to a process that opened" in served.stderr.readline()
 
 
+def test_a_warning_about_a_value_is_printed_once(project: CommandLine, served: subprocess.Popen[str]) -> None:
+    _set(project, "a${x}")  # which some readers expand
+    for _ in range(3):
+        assert (project.directory / ".env").read_text().startswith("A=")
+    served.terminate()
+    assert served.communicate(timeout=PATIENCE)[1].count("A: ") == 1
+
+
 needs_memory_files = pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="only Linux has files in memory")
 linked = pytest.mark.parametrize("served", [["--link"]], indirect=True, ids=["link"])
 

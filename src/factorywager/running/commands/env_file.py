@@ -192,7 +192,8 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, reporte
             text, remarks, _ = _take_snapshot(session, options)
             for remark in remarks:
                 if remark not in reported:
-                    session.output.warning(remark)  # once
+                    reported.add(remark)
+                    session.output.warning(remark)
         except FactoryWagerError as error:
             session.output.failure(
                 f"cannot provide values to a process that opened {options.path}: {error}", error.hint
