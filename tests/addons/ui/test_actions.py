@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
@@ -14,7 +15,7 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 from textual import events
 from textual.pilot import Pilot
 
-from factorywager.addons.ui import command_runner
+from factorywager.addons.ui import child_command, command_runner
 from factorywager.addons.ui.actions import ACTIONS, ActionContext, KeyAction, list_forwarded_options
 from factorywager.addons.ui.app import OverviewApp
 from factorywager.addons.ui.child_command import ChildCommand
@@ -211,3 +212,13 @@ def test_a_command_can_be_stopped(command: CommandLine, monkeypatch: pytest.Monk
         return await ends
 
     assert asyncio.run(run()) == 130
+
+
+def test_output_may_arrive_one_byte_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(child_command, "_CHUNK", 1)
+    reading, writing = os.pipe()
+    os.write(writing, "café …\r\nend".encode() + b"\xc3")
+    os.close(writing)
+    lines: list[str] = []
+    asyncio.run(ChildCommand("list", lambda text, _: lines.append(text))._read_stderr(reading))
+    assert lines == ["café …", "end\N{REPLACEMENT CHARACTER}"]

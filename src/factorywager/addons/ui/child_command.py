@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import codecs
 import os
 import re
 import shlex
@@ -93,10 +94,10 @@ class ChildCommand:
 
     async def _read_stderr(self, descriptor: int) -> None:
         """Pass on what it writes to standard error."""
-        text = ""
+        text, decoder = "", codecs.getincrementaldecoder("utf-8")("replace")  # a chunk may end inside a character
         try:
             while chunk := await asyncio.to_thread(_read, descriptor):
-                text += chunk.decode("utf-8", "replace").replace("\r\n", "\n")
+                text = (text + decoder.decode(chunk)).replace("\r\n", "\n")
                 *lines, text = text.split("\n")
                 for line in lines:
                     self._on_line(_strip_escapes(line), False)
@@ -105,6 +106,7 @@ class ChildCommand:
                     text = text[text.rfind("\r") :]
         finally:
             os.close(descriptor)
+        text += decoder.decode(b"", final=True)
         if _strip_escapes(text):
             self._on_line(_strip_escapes(text), False)
 
