@@ -107,9 +107,10 @@ class _CommandReader:
         while b"\r\n" not in self.rest:
             await self._fill_buffer(len(self.rest) + 1)
         line, _, self.rest = self.rest.partition(b"\r\n")
-        if not line.startswith(kind) or not line[1:].isdigit() or int(line[1:]) > most:
+        digits = line[1:]
+        if not line.startswith(kind) or not digits.isdigit() or len(digits) > len(str(most)) or int(digits) > most:
             raise ConnectionResetError
-        return int(line[1:])
+        return int(digits)
 
     async def _fill_buffer(self, size: int) -> None:
         while len(self.rest) < size:
