@@ -83,7 +83,7 @@ def start_detached(
         timer.join()
     if is_late.is_set():
         process.wait()
-        raise Deadline(timeout).error("the background clipboard process did not respond")
+        raise Deadline(timeout).error("the background process did not respond")
     process.returncode = 0  # it is not waited for, and Python would warn of that
     return answer
 

@@ -308,5 +308,5 @@ assert sys.platform == "linux", "/proc is what these tests look at"
 
 
 def test_one_that_was_to_go_on_and_neither_reads_nor_answers() -> None:
-    with pytest.raises(DeadlineError):
+    with pytest.raises(DeadlineError, match="the background process did not respond"):
         start_detached(code("import signal; signal.pause()"), [bytes(1 << 20)], 0.2)
