@@ -118,7 +118,7 @@ def test_a_reader_is_told_when_there_are_no_values(project: CommandLine, served:
 
 
 def test_a_warning_about_a_value_is_printed_once(project: CommandLine, served: subprocess.Popen[str]) -> None:
-    _set(project, "a${x}")  # which some readers expand
+    _set(project, "it's $x")  # which only some readers understand
     for _ in range(3):
         assert (project.directory / ".env").read_text().startswith("A=")
     served.terminate()
