@@ -2,7 +2,7 @@
  *
  * Asks the server (server.py) what the command prints, or becomes.  Without a whole answer it becomes the plain program,
  * `factorywager-plain`, which lies beside it and knows everything else.  Once it has written a byte, the command
- * is never run again.  Source: docs/adr/0030-ready.md.
+ * is never run again.  Source: docs/adr/0030-daemon.md.
  */
 #define _GNU_SOURCE
 #include <errno.h>
