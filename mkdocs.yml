@@ -1,4 +1,4 @@
-# The documentation's site: `mkdocs build --strict`, with mkdocs-material.  tests/house/test_site.py builds it.
+# The documentation's site: `mkdocs build --strict`, with mkdocs-material.  tests/docs/test_site.py builds it.
 site_name: FactoryWager
 site_description: Credentials for developers, in the operating system's own store
 docs_dir: docs

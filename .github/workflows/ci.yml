@@ -105,7 +105,7 @@ jobs:
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k keychain
       - name: Run the other tests
-        run: python -m pytest tests/stores/vault/test_{damage,formats,store}.py tests/unit/test_{facade,flow,paths,settings}.py
+        run: python -m pytest tests/stores/vault/test_{damage,formats,store}.py tests/api/test_facade.py tests/flow/test_flow.py tests/model/test_settings.py tests/stores/secret_service/test_paths.py
       # Homebrew's, because setup-python's builds share a signature, and so the Keychain takes them for one application.
       - name: Install a second Python
         run: .ci/install "$(brew --prefix)/bin/python3" "$RUNNER_TEMP/second" requirements/quick.txt test-quick
@@ -188,4 +188,4 @@ jobs:
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k credential
       - name: Run the other tests
-        run: python -m pytest tests/stores/credential_manager tests/stores/vault/test_{damage,formats,store}.py tests/unit/test_facade.py -k "not fork"
+        run: python -m pytest tests/stores/credential_manager tests/stores/vault/test_{damage,formats,store}.py tests/api/test_facade.py -k "not fork"

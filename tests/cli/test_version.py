@@ -1,4 +1,4 @@
-"""`fw version` in a checkout. tests/house/test_package.py and tests/docs/start/test_installers.py have the wheels."""
+"""`fw version` in a checkout. tests/packaging and tests/docs/start/test_installers.py test the wheels."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ the tables of docs/reference/cli.md; their types are checked by mypy::
         name: str = argument("NAME", "the entry, or a reference to one")
         no_newline: bool = flag("--no-newline", "-n", help="print the value's bytes and no newline")
 
-`dataclasses` would do the same, and add a fifth to the time of `get` (tests/unit/test_imports.py).
+`dataclasses` would do the same, and add a fifth to the time of `get` (tests/cli/test_imports.py).
 """
 
 from __future__ import annotations

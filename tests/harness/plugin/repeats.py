@@ -11,9 +11,12 @@ from __future__ import annotations
 import random
 import time
 from binascii import crc32
+from pathlib import Path
 from typing import Final
 
 import pytest
+
+_ROOT: Final = Path(__file__).parents[3]
 
 DEFAULT_SHARE: Final = 5  # percent
 DRAWN_SETS: Final = 24  # the largest tables have hundreds, and take a seventh of the quick tests' time
@@ -97,14 +100,15 @@ def thin_out(items: list[pytest.Item], most: int, seed: int | None = None) -> No
 def take_one_facade(items: list[pytest.Item]) -> None:
     """Keep one of the facades for each set of a test's other parameters, the same one in every run.
 
-    Both run the same flows.  `tests/unit` keeps both: what differs between them is tested there.
+    Both run the same flows.  The files of `tests/unit.txt` keep both: they test what differs between them.
     """
     if _share >= 100:
         return
+    unit = {_ROOT / line for line in (_ROOT / "tests/unit.txt").read_text().split()}
     sets: dict[str, list[pytest.Item]] = {}
     for item in items:
         call = getattr(item, "callspec", None)
-        if call is not None and "facade" in call.params and item.path.parent.name != "unit":
+        if call is not None and "facade" in call.params and item.path not in unit:
             others = sorted((name, at) for name, at in call.indices.items() if name != "facade")
             sets.setdefault(f"{item.nodeid.partition('[')[0]} {others}", []).append(item)
     kept = {id(same[crc32(key.encode()) % len(same)]) for key, same in sets.items()}

@@ -17,9 +17,9 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(_PATIENCE + 60)]
 
 # The others are about the Secret Service, Linux' memory, forks, signals or file modes.
 _NOT_ONLY_LINUX = (
-    *("unit/test_cache.py", "unit/test_errors.py", "unit/test_facade.py"),
-    *("unit/test_flow.py", "unit/test_best_practices.py", "unit/test_secret.py", "unit/test_set_many.py"),
-    *("unit/test_classification.py", "unit/test_windows_codes.py"),
+    *("middleware/test_cache.py", "api/test_errors.py", "api/test_facade.py"),
+    *("flow/test_flow.py", "middleware/test_best_practices.py", "model/test_secret.py", "api/test_set_many.py"),
+    *("detection/test_classification.py", "stores/test_windows_codes.py"),
     *(
         "stores/vault/test_damage.py",
         "stores/vault/test_formats.py",

@@ -1,4 +1,4 @@
-"""The suite: each store that breaks one rule fails it there; tests/house/test_providers.py has one that passes."""
+"""The suite: each store that breaks one rule fails it there; tests/packaging/test_providers.py has one that passes."""
 
 from __future__ import annotations
 

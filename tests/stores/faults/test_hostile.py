@@ -1,7 +1,7 @@
 """Generated bad inputs: what a caller may pass, and what a daemon or a bus may answer.
 
 Each ends in a right kind of answer or in an error of ours: no other exception, no hang, no memory without bound.
-The readers of single messages have a hundred thousand of their own (tests/unit/test_received.py).
+The readers of single messages have a hundred thousand of their own (tests/system/bus/test_received.py).
 """
 
 from __future__ import annotations

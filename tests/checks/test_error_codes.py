@@ -250,7 +250,7 @@ STORES = {
 }
 
 # By hand, so that a slip in a room's own table is seen; the rest of such tables is said by hand beside each store
-# (tests/unit/test_windows_codes.py, tests/stores/keychain/test_translate.py).
+# (tests/stores/test_windows_codes.py, tests/stores/keychain/test_translate.py).
 NAMED = {
     ("keychain", -128): errors.CanceledError,
     ("keychain", -25293): errors.AuthenticationError,
