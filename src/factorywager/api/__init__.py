@@ -1,1 +1,4 @@
-"""The implementation shared by ``aio.py`` and ``blocking.py``."""
+"""The implementation of the library, shared by ``aio.py`` and ``blocking.py``.
+
+Start at `body`, which has the methods of `Secrets` and `AsyncSecrets`. `project` has `load` and `resolve`.
+"""

@@ -1,4 +1,4 @@
-"""Framework integrations. Each module imports its framework only when it is used.
+"""Framework integrations, one module each. A module imports its framework only when it is used.
 
 No other package imports this one.
 """

@@ -2,7 +2,7 @@
 
 An operation is a *flow*: a generator that yields requests. ``blocking.run`` performs each request on the calling thread
 and never imports asyncio. ``asynchronous.run`` awaits each on the running loop and never blocks it. A store's code is
-written once, as ``result = yield from some_flow()`` and ``reply = yield Work(...)``.
+written once, as ``result = yield from some_flow()`` and ``reply = yield Work(...)``. Start at `request`.
 """
 
 from .lock import Inside, Lock, OneAtATime

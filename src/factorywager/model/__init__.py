@@ -1,4 +1,8 @@
-"""The core data types: `Ref`, `Secret`, `Info`, `Foreign`, `Version` and `Change`."""
+"""The core data types and settings, which every layer uses.
+
+Start at `ref` (a service and a name), `secret` (a value, in `locked` memory), `operation` (one call to a store) and
+`settings`.
+"""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Former places of modules that programs import, as released.  Nothing here imports them."""
+"""Module names of earlier releases, which only re-export. Nothing in FactoryWager imports them."""

@@ -1,7 +1,7 @@
-"""Backups: a store's entries, with all that belongs to them, in one encrypted file, and back.
+"""Back up a store's secrets, versions and journals to one encrypted file, and restore them.
 
-`gathering` reads the store, `merging` combines two versions of an entry, `restoring` writes the result, `file` encrypts
-and checks, and `lines` is the text within: lines of JSON that other programs can read::
+`collector` reads the store, and `restorer` writes to it, with `merging` for entries that are in both. `file` encrypts
+and checks the backup. `lines` is its plaintext: lines of JSON that other programs can read::
 
     {"factorywager-backup": 1, "store": "vault", "made": "2026-11-02T09:30:00.000000+00:00", "program": "1.4.0"}
     {"room": "rotations", "service": "ledger", "name": "journal/…", "written": "…", "value": "…"}

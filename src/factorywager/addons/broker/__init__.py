@@ -3,4 +3,7 @@
 A program gets placeholders. The broker replaces them with the real values in requests that the project's rules allow,
 and forwards everything else unchanged. It runs as a separate process (`process.py`), or on Windows as a thread of `fw
 run` (`thread.py`).
+
+Start at `proxy.py`, which accepts connections, and `exchange.py`, which applies the rules to one request. The design is
+in docs/adr/0034-broker.md.
 """

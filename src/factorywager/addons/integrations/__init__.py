@@ -1,1 +1,4 @@
-"""Integrations with other tools: `helpers` answers their requests for credentials, and `setup` configures them."""
+"""Integrations with other tools: `helpers` answers their requests for credentials, and `setup` configures them.
+
+`registry` lists the supported tools.
+"""

@@ -11,7 +11,7 @@ Each state is written to a journal before the next step, and every step can be r
 can be resumed or undone from any point. After an undo the target accepts the old value again, the entries hold it,
 and the new one is revoked.
 
-A target has three answers: yes, no, and unknown (an error). The third changes nothing.
+A target accepts a value, rejects it, or fails. A failure changes nothing. Start at `state_machine`.
 
 =================  ===================================================================
 `driver`           the interface of a target: five operations, and how it behaves

@@ -2,6 +2,9 @@
 
 bubblewrap gives it a private file system with the system's programs, the project, the files of known agents, and the
 files listed in the manifest. `PrivateNetwork` blocks all other servers and sockets.
+
+Start at `project` for what the command can write, `view` for the programs that it sees, and `supervision` for how it is
+started. The design is in docs/adr/0035-sandbox.md.
 """
 
 from __future__ import annotations

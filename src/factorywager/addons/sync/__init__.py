@@ -1,5 +1,7 @@
 """Keep two stores in sync, with a three-way merge of their current entries and the last synced state.
 
+Start at `syncer`.
+
 ========================  =========================================================================
 `remote.SyncRemote`       the two services and the direction of changes, from the manifest
 `side.SyncSide`           one of the two stores: fingerprints of its entries, and conditional writes

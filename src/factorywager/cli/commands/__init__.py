@@ -1,1 +1,1 @@
-"""The commands about the program itself; `registry.CommandModule` describes a command's module."""
+"""The `version` and `completion` commands. `registry.CommandModule` describes what a command's module contains."""

@@ -3,5 +3,5 @@
 Users start `client.c`. It asks the daemon unless FACTORYWAGER_READY=0, and executes the plain program if there is no
 response. So on any rejection or failure, this code just exits without responding.
 
-Source: docs/adr/0030-daemon.md.
+Start at `server`, then `worker`. The design is in docs/adr/0030-daemon.md.
 """

@@ -1,1 +1,1 @@
-"""Terminal handling: prompts, hidden input, table layout, progress lines and Ctrl-C."""
+"""Terminal handling: `prompts`, hidden input (`secret_input`), tables (`width`), `progress` lines and Ctrl-C."""

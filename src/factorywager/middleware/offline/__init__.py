@@ -3,6 +3,8 @@
 The cache is only used when the server does not respond. If the server reports that a secret is gone, or that the user
 may no longer read it or log in, the cached value is removed. Commands that write never get cached values, so nothing
 that they write is derived from one.
+
+`OfflineMiddleware` is in this file, and the encrypted cache in `copies`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Protected secrets: values that are encrypted to a key which only a person can unlock.
 
 The entry stays in its store. Its *stored form* is ``fw-protected:1:`` and an age file in base64 (`envelope`). The keys
-are in a reserved service of the same store (`keys`). `link` encrypts and decrypts for the chain, and `unlocking` asks
-the user. None of these is imported until a protected value is met.
+are in a reserved service of the same store (`keys`). `encryption` encrypts and decrypts for the middleware. None of
+these is imported until a protected value is met. The design is in docs/adr/0036-protected-secrets.md.
 
 Other code uses these methods of `Operations`:
 

@@ -1,4 +1,4 @@
-"""The action of each verb on a store.
+"""What each kind of operation (a *verb*) does with a store. Most are in `entries`.
 
 A module is imported when one of its verbs is first used: all together would add 4 % to a `get`.
 """

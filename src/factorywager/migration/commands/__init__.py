@@ -1,1 +1,1 @@
-"""The commands that move secrets, one module each."""
+"""The `import`, `migrate` and `adopt` commands, with their prompts and reports."""

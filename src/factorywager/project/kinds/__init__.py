@@ -1,4 +1,4 @@
 """The types that a manifest can require of a value: a number, a URL, a PEM key, …
 
-Every message names the rule and never the value, nor a part of it; a length may be named.
+`registry` lists them. Error messages name the rule and at most a length, never any part of the value.
 """

@@ -1,1 +1,1 @@
-"""The commands that pass values to programs."""
+"""The `run`, `export`, `env-file`, `inject` and `hook` commands."""

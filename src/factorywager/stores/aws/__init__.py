@@ -1,1 +1,1 @@
-"""Entries in AWS Secrets Manager."""
+"""The store for AWS Secrets Manager and Parameter Store. Start at `store`."""

@@ -1,1 +1,1 @@
-"""Entries in an Azure Key Vault."""
+"""The store for Azure Key Vault. Start at `store`."""

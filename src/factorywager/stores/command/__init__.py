@@ -1,1 +1,1 @@
-"""Entries that another program keeps, read and written by its own command."""
+"""The store for another password manager, through its command line. Start at `store`."""

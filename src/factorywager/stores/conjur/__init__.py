@@ -1,1 +1,1 @@
-"""Entries that are variables of CyberArk Conjur."""
+"""The store for CyberArk Conjur, whose variables hold the secrets. Start at `store`."""

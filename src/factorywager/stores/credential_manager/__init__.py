@@ -1,1 +1,1 @@
-"""Windows Credential Manager, through advapi32: the very entries that Bun writes there (semantics §2)."""
+"""The store for Windows Credential Manager, with the same entries as Bun. Start at `store`."""

@@ -1,1 +1,1 @@
-"""Entries in Doppler."""
+"""The store for Doppler. Start at `store`."""

@@ -1,1 +1,1 @@
-"""Entries in Google Cloud's Secret Manager."""
+"""The store for Google Cloud Secret Manager. Start at `store`."""

@@ -1,1 +1,1 @@
-"""Entries in Infisical."""
+"""The store for Infisical. Start at `store`."""

@@ -1,1 +1,1 @@
-"""The macOS Keychain."""
+"""The store for the macOS Keychain. Start at `store`."""

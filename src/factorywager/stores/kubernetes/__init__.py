@@ -1,1 +1,1 @@
-"""Entries in the Secret objects of a Kubernetes cluster."""
+"""The store for the Secret objects of a Kubernetes cluster. Start at `store`."""

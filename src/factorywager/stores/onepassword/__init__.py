@@ -1,1 +1,1 @@
-"""Entries in a vault of 1Password, through its Connect server."""
+"""The store for 1Password, through its Connect server. Start at `store`."""

@@ -1,1 +1,1 @@
-"""Entries in a KV engine of an OpenBao or HashiCorp Vault server."""
+"""The store for a KV engine of OpenBao or HashiCorp Vault. Start at `store`."""

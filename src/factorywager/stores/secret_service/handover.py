@@ -1,7 +1,7 @@
 """`PathHandover`: passes the paths of keyring items from one short-lived process to the next.
 
 Searching for an entry costs GNOME Keyring more than twice as much as reading it, so the daemon's workers
-(docs/adr/0030-daemon.md) share what they have found.  They share names and object paths, never a value or a session key.
+(docs/adr/0030-daemon.md) share what they have found.  They share names and object paths, never a value or session key.
 
 The paths travel with a *listener*: a bus connection that subscribed to the keyring's signals before the paths were
 found, and that nobody reads in between.  The next process calls the keyring over it.  The keyring sends the signals of

@@ -1,1 +1,1 @@
-"""The session bus: one connection, driven by a blocking thread or by asyncio."""
+"""The D-Bus session bus: one `connection`, driven by a thread (`blocking`) or by asyncio (`asynchronous`)."""

@@ -1,1 +1,4 @@
-"""Files: reading, private files, atomic exchange, locks; the only package with ``O_*`` flags and ``errno`` tables."""
+"""File access: `reading`, atomic `writing` and `exchange`, `private` files, and `lock`.
+
+Other packages use these instead of ``O_*`` flags and ``errno`` tables of their own.
+"""

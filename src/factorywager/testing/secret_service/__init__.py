@@ -1,4 +1,7 @@
-"""A fault-injecting Secret Service: real D-Bus on a private bus, with a personality for each daemon."""
+"""A mock Secret Service that injects faults. It runs on a private bus, and imitates each keyring daemon.
+
+Start at `fake`.
+"""
 
 from .fake import FakeSecretService
 from .faults import Fault

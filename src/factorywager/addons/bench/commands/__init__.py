@@ -1,1 +1,1 @@
-"""The command `bench`."""
+"""The `bench` command."""

@@ -1,1 +1,1 @@
-"""PostgreSQL's protocol: a session that changes passwords, and the parts of a login."""
+"""PostgreSQL's protocol: `session` logs in and changes passwords; the other modules are the parts of a login."""

@@ -1,1 +1,1 @@
-"""The command `demo`."""
+"""The `demo` command and its example project."""

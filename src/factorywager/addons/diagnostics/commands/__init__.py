@@ -1,1 +1,1 @@
-"""The commands `doctor` and `status`."""
+"""The `doctor`, `status` and `checkup` commands."""

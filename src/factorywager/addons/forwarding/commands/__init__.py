@@ -1,1 +1,1 @@
-"""The commands `ssh` and `forward`."""
+"""The `ssh` and `forward` commands."""

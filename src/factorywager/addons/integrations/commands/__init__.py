@@ -1,1 +1,1 @@
-"""The commands for other tools."""
+"""The `integrate` and `helper` commands."""

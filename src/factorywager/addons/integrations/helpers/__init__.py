@@ -3,13 +3,13 @@
 Each module turns a tool's input into a `CredentialRequest`, and the store's answer into the bytes and exit status that
 the tool expects. To add a tool:
 
-1. Write ``NAME.py`` in this package, with the functions of `registry.Tool`: ``reads``, ``question``, ``answer``,
+1. Write ``NAME.py`` in this package, with the functions of `interfaces.Tool`: ``reads``, ``question``, ``answer``,
    ``failed``. "Not found" and "the store could not be read" are different answers. A value that the protocol cannot
    carry is a `CorruptError` (`request.require_single_line` checks the usual rules), raised before a byte is written.
-2. Add its name to ``registry.py``.
+2. Add its name to ``addons/integrations/registry.py``.
 3. If the tool requires a particular program name, add a line to ``cli/helpers.py`` and a script to
    ``pyproject.toml``; otherwise users configure ``fw helper NAME``.
-4. Add a ``test_NAME.py`` that runs the tool itself; its rows of docs/reference/tools.md come from `recorded`.
+4. Add a ``test_NAME.py`` that runs the tool itself, and its row to docs/reference/tools.md.
 
 `lookup` does the rest: entries are named ``TOOL:[SCHEME://][USER@]PLACE``, in one service.
 """

@@ -1,1 +1,1 @@
-"""The commands of `lease`."""
+"""The `lease` commands."""

@@ -1,6 +1,6 @@
-"""The targets whose credentials can be rotated: a module for each, with ``OPTIONS`` and ``make``.
+"""Rotation drivers: one module for each kind of target, with ``OPTIONS`` and ``make``. `DRIVERS` lists them.
 
-An installed package adds one by an entry point in the group ``factorywager.drivers`` that leads to such a module
+An installed package adds one with an entry point in the group ``factorywager.drivers`` that names such a module
 (docs/guides/providers.md).
 """
 

@@ -1,1 +1,1 @@
-"""The commands that look for copies of secrets."""
+"""The `scan` and `prove` commands."""

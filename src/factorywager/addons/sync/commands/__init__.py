@@ -1,1 +1,1 @@
-"""The commands of `sync`."""
+"""The `sync` commands."""

@@ -1,1 +1,1 @@
-"""The command that opens the screen."""
+"""The `ui` command."""

@@ -1,1 +1,1 @@
-"""The commands of `audit`."""
+"""The `audit` commands."""

@@ -1,1 +1,1 @@
-"""The commands for earlier versions of entries."""
+"""The `history`, `diff` and `restore` commands."""

@@ -1,1 +1,1 @@
-"""The commands about a project's manifest."""
+"""The `init`, `add`, `check`, `setup`, `explain`, `allow`, `deny` and `schema` commands."""

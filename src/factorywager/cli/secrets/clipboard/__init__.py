@@ -1,1 +1,1 @@
-"""Clipboard support: a helper process copies a value to the clipboard, and clears it later."""
+"""Clipboard support: a helper process (`keeper`) copies a value to the clipboard, and clears it later."""

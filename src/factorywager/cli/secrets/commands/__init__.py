@@ -1,1 +1,1 @@
-"""The commands about single entries, one module each."""
+"""The commands for individual secrets, each in a module of its name, and their helpers."""

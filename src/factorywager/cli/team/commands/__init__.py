@@ -1,1 +1,1 @@
-"""The commands of `team`."""
+"""The `team` commands."""

@@ -1,1 +1,1 @@
-"""The D-Bus wire protocol, with size limits and without I/O."""
+"""The D-Bus wire protocol, with size limits and without I/O. Start at `message`."""
