@@ -105,16 +105,16 @@ def test_links_lead_to_headings_that_exist(page: Path) -> None:
 def test_the_architecture_names_files_that_are_there() -> None:
     paths = re.findall(r"`([\w./-]+/(?:[\w.-]+\.py)?)`", (ROOT / "ARCHITECTURE.md").read_text())
     assert len(paths) > 30
-    example = {"entries/commands/count.py", "tests/cli/test_count.py"}
+    example = {"cli/secrets/commands/count.py", "FOLDER/commands/NAME.py"}
     roots = (ROOT, ROOT / "src/factorywager")
     assert [path for path in paths if path not in example and not any((root / path).exists() for root in roots)] == []
 
 
 def test_the_architecture_has_the_layers_that_are_enforced() -> None:
-    rows = re.findall(r"^\| (`.*?`) \|", (ROOT / "ARCHITECTURE.md").read_text(), re.M)
+    rows = re.findall(r"^    [ |] ((?:\w+(?:/|\.py) )+)", (ROOT / "ARCHITECTURE.md").read_text(), re.M)
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
     (layers,) = [contract["layers"] for contract in contracts if contract["type"] == "layers"]
-    assert [" | ".join(re.findall(r"`(\w+)", row)) for row in rows] == layers
+    assert [" | ".join(re.findall(r"(\w+)[/.]", row)) for row in rows] == layers
 
 
 @pytest.mark.parametrize(
