@@ -36,7 +36,7 @@ FOR_COMMAND_LINES = (
     "migration/starting/edits.py",
 )
 # rules that only commands share
-FOR_COMMAND_LINES += ("migration/reference_warnings.py", "migration/write_back.py")
+FOR_COMMAND_LINES += ("cli/secrets/reference_warnings.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("cli/secrets/remaining_values.py", "cli/secrets/naming.py")
 FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py")
 FOR_COMMAND_LINES += ("cli/secrets/error_wording.py", "addons/scan/document.py", "addons/scan/sealing.py")

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import factorywager
-from factorywager.addons.integrations.registry import INTEGRATION_TOOLS
 from factorywager.formats import registry as formats
+from factorywager.model.credential_request import INTEGRATION_TOOLS
 
 ROOT = Path(__file__).parents[2]
 

@@ -23,11 +23,10 @@ from factorywager.errors import (
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import Progress
-from factorywager.migration.notes import MIGRATIONS
-from factorywager.migration.plan import FileTreatment
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.transaction import MigrationPhase
 from factorywager.model import Ref, Secret
+from factorywager.project.migrated.notes import MIGRATIONS, FileTreatment
 from factorywager.project.value_files import KIND
 from factorywager.records.reader import JournalReader
 from factorywager.records.writer import UNDO_SECONDS

@@ -10,10 +10,9 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
-from factorywager.migration import legacy_records
-from factorywager.migration.notes import MIGRATIONS
-from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
+from factorywager.project.migrated import legacy_records
+from factorywager.project.migrated.notes import MIGRATIONS, FileTreatment
 from factorywager.records.reader import SERVICE, JournalReader
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of

@@ -22,8 +22,7 @@ from factorywager.migration.mcp.launching import choose_launcher
 from factorywager.migration.mcp.planning import plan_mcp_import
 from factorywager.migration.mcp.tokens import find_movable_tokens, find_tokens
 from factorywager.migration.mcp.undoing import revert_import
-from factorywager.migration.notes import FileNote
-from factorywager.migration.plan import FileTreatment
+from factorywager.project.migrated.notes import FileNote, FileTreatment
 from harness.command_line import CommandLine
 
 TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"

@@ -18,12 +18,13 @@ from factorywager.flow.progress import OnProgress, Progress
 from factorywager.formats.found import FoundValue
 from factorywager.migration.leftover_drafts import list_remaining_drafts
 from factorywager.migration.migrations import MigrationJob
-from factorywager.migration.plan import FileTreatment, PrecomputedEdit
+from factorywager.migration.plan import PrecomputedEdit
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.selection import ChosenValue, MigrationSelection, select_values
 from factorywager.migration.transaction import MigrationPhase, MigrationProgress
 from factorywager.model import Ref, Secret
 from factorywager.project import value_files as source
+from factorywager.project.migrated.notes import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.system.files import exchange
 from harness.forks import fork, status_of

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Final, Literal, TypeAlias
 
 from factorywager.flow.blocking import run
-from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
+from factorywager.project.migrated.notes import MIGRATIONS
 from factorywager.records.reader import JournalReader
 from factorywager.records.vaults import make_record_directory
 from factorywager.stores.store import Options

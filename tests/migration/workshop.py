@@ -15,11 +15,11 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import OnProgress, Progress, ignore_progress
 from factorywager.migration.migrations import MigrationJob, Migrator
-from factorywager.migration.plan import FileTreatment
 from factorywager.migration.selection import MigrationSelection, select_values
 from factorywager.migration.transaction import MigrationProgress
 from factorywager.operations import Operations
 from factorywager.project import value_files as source
+from factorywager.project.migrated.notes import FileTreatment
 from factorywager.stores.store import Store
 
 NOW = 1_800_000_000

@@ -14,10 +14,10 @@ from factorywager.addons.rotation.record import JOURNAL_KIND as ROTATIONS
 from factorywager.addons.sync.record import JOURNAL_KIND as SYNCS
 from factorywager.errors import UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.migration.notes import MIGRATIONS
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
+from factorywager.project.migrated.notes import MIGRATIONS
 from factorywager.records.journal import Codec, Journal, Stage, decode_item, decode_journal, encode_item, encode_journal
 from factorywager.records.reader import SERVICE, JournalKind, JournalReader
 from factorywager.stores.store import Options

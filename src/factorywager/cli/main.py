@@ -143,7 +143,7 @@ def run_line(
     from .session import Session
 
     if is_behind_broker():
-        from ..addons.broker.environment import check_command_allowed
+        from .command_guards import check_command_allowed
 
         check_command_allowed(line.command, options)
 
@@ -153,7 +153,7 @@ def run_line(
         enter_stored_spelling()
     session = (make_session or Session)(line.command, options, output, alone=alone)
     if session.settings.store == FORWARDED:
-        from ..addons.forwarding.write_guard import reject_writing_command
+        from .command_guards import reject_writing_command
 
         reject_writing_command(line.command)
     with output.showing_warnings(mark=not session.dry_run):

@@ -7,27 +7,32 @@ from __future__ import annotations
 
 import json
 import os
+import stat
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
-from . import notes
+from ..project import value_files
+from ..project.migrated import notes
+from ..project.migrated.journals import BATCH_NAME, MOVED_NAME
+from ..project.migrated.notes import EntryNote
+from ..system.files.exchange import Permissions
+from ..system.files.reading import stat_file
+from . import drafts
 
 if TYPE_CHECKING:
     from ..flow import Flow
+    from ..project.migrated.notes import FileNote
     from ..records.journal import Journal
     from ..records.reader import JournalReader
     from ..records.writer import JournalWriter
-    from .notes import FileNote
     from .plan import MigrationPlan
 
-_BATCH: Final = "batch"  # `FileNote.batch`
 _VALUES: Final = "values"  # of a `PrecomputedEdit`, as its files need not have them
-_MOVED: Final = "moved"  # `FileNote.moved`
 _INODE: Final = "inode"  # of the first file's folder: it survives a move, but not a copy
 
-PUBLIC_NAMES: Final = (_BATCH, _INODE)  # of `encode_attachments`: they hold no value, and are read without a prompt
+PUBLIC_NAMES: Final = (BATCH_NAME, _INODE)  # of `encode_attachments`: they hold no value, and are read without a prompt
 
 
 def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
@@ -39,7 +44,7 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[s
     values = {name: step.found.value.encode() for name, step in plan.moves.items()}
     sizes = json.dumps({name: len(value) for name, value in values.items()}).encode()
     return attachments | {
-        _BATCH: plan.edit.batch.encode(),
+        BATCH_NAME: plan.edit.batch.encode(),
         _VALUES: b"".join([sizes, b"\n", *values.values()]),  # not escaped, so that `purge` finds them
         **{notes.edited_name(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
     }
@@ -57,51 +62,10 @@ def read_edit_values(records: JournalReader[FileNote], journal: Journal[FileNote
     return values
 
 
-def complete_journals(
-    records: JournalReader[FileNote], journals: Sequence[Journal[FileNote]]
-) -> Flow[list[Journal[FileNote]]]:
-    """The same journals, with the fields of `FileNote` that are kept beside them."""
-    completed = []
-    for journal in journals:
-        completed.append((yield from _complete_journal(records, journal)))
-    return completed
-
-
-def _complete_journal(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[Journal[FileNote]]:
-    found = yield from records.read_saved_many(journal, [_BATCH, _MOVED, notes.FOLDER_NAME])
-    raw = {name: bytes(value.bytes) for name, value in found.items()}
-    folder = None
-    if notes.FOLDER_NAME in raw:
-        folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[notes.FOLDER_NAME]))
-    batch = raw[_BATCH].decode() if _BATCH in raw else None
-    manifests = tuple(file.path for file in (yield from notes.read_side_files(records, journal)) if not file.private)
-    items = tuple(file._replace(folder=folder, batch=batch, manifests=manifests) for file in journal.items)
-    return apply_move(journal._replace(items=items), json.loads(raw.get(_MOVED, b"{}")))
-
-
-def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[FileNote]:
-    """Return the journal with its files at their new paths; `save_move` records that."""
-    if not move:
-        return journal
-    first = journal.items[0]
-    moved = tuple(({old: move.get(new, new) for old, new in first.moved} | dict(move)).items())
-    manifests = tuple(move.get(path, path) for path in first.manifests)
-    items = (
-        file._replace(
-            path=file.path and move.get(file.path, file.path),
-            given=file.given and move.get(file.given, file.given),
-            moved=moved,
-            manifests=manifests,
-        )
-        for file in journal.items
-    )
-    return journal._replace(items=tuple(items))
-
-
 def save_move(writer: JournalWriter[FileNote], journal: Journal[FileNote]) -> Flow[None]:
     """Write down where the files have moved: once the manifest is gone, nothing else leads there."""
     if moved := journal.items[0].moved:
-        yield from writer.save_value(journal, _MOVED, Secret(json.dumps(dict(moved))), is_secret=False)
+        yield from writer.save_value(journal, MOVED_NAME, Secret(json.dumps(dict(moved))), is_secret=False)
 
 
 def is_copied_folder(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[bool]:
@@ -116,3 +80,55 @@ def _read_inode(file: FileNote) -> bytes | None:
     with suppress(OSError):
         return None if file.path is None else b"%d" % os.stat(os.path.dirname(file.path)).st_ino
     return None
+
+
+def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileNote]:
+    """A plan's files.
+
+    Args:
+        accesses: the files' permissions, by path.
+    """
+    sources = {id(step.source): step.source for step in plan.steps}
+    entries: dict[int, list[EntryNote]] = {each: [] for each in sources}
+    for step in plan.steps:
+        if step.moves:
+            expires = None if step.expires is None else step.expires.isoformat()
+            note = EntryNote(step.found.key, step.name, step.state, step.fingerprint, expires)
+            entries[id(step.source)].append(note)
+    after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}
+    fingerprints = plan.fingerprints
+    unknown_owner = Permissions(0o600)
+    return [
+        FileNote(
+            source.given,
+            source.path,
+            None if source.format is None else source.format.name,
+            plan.service,
+            plan.treatment,
+            fingerprints.of("file", source.raw),
+            fingerprints.of("file", after[source.path]) if source.path in after else None,
+            accesses[source.path].mode if source.path else None,
+            tuple(entries[each]),
+            owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
+            provider=plan.provider,
+        )
+        for each, source in sources.items()
+    ]
+
+
+def _get_owner(access: Permissions) -> tuple[int, int] | None:
+    return None if access.uid is None or access.gid is None else (access.uid, access.gid)
+
+
+def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
+    """The permissions of a plan's files, by path; looks at the files.
+
+    Raises:
+        ConflictError: a file that is to be changed cannot be.
+        NotFoundError, AccessDeniedError, PlatformError: a file cannot be examined.
+    """
+    for rewrite in plan.rewrites:
+        drafts.stat_for_rewrite(rewrite.path)
+    paths = {step.source.path for step in plan.steps if step.source.path is not None}
+    found = {path: stat_file(path, value_files.KIND.failures) for path in paths}
+    return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}

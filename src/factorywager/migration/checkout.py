@@ -17,10 +17,10 @@ from . import drafts
 
 if TYPE_CHECKING:
     from ..operations import Operations
+    from ..project.migrated.notes import FileNote
     from ..project.project import Project
     from ..project.resolver import Resolver
     from ..records.journal import Journal
-    from .notes import FileNote
 
 
 class Checkout(NamedTuple):

@@ -10,9 +10,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..flow import Flow, Work
+from ..project.migrated import notes
+from ..project.migrated.notes import FileNote
 from ..records.journal import Journal
-from . import drafts, notes
-from .notes import FileNote
+from . import drafts
 
 if TYPE_CHECKING:
     from ..records.fingerprints import Fingerprints

@@ -14,8 +14,8 @@ from ..project.value_files import ValueFile
 from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
+    from ..project.migrated.notes import FileNote
     from ..records.fingerprints import Fingerprints
-    from .notes import FileNote
 
 
 def merge_original_lines(

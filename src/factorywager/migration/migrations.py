@@ -10,17 +10,18 @@ from ..flow import Flow
 from ..flow.progress import OnProgress, ignore_progress
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
+from ..project.migrated import notes
+from ..project.migrated.journals import complete_journals
+from ..project.migrated.notes import FileNote, FileTreatment
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
 from ..records.writer import JournalWriter
 from ..stores.abilities import Lasting
-from . import notes, resuming, transaction
 from . import plan as plans
-from .attachments import complete_journals
+from . import resuming, transaction
 from .leftover_drafts import clean_up_drafts, list_remaining_drafts
-from .notes import FileNote
-from .plan import FileTreatment, MigrationPlan, PrecomputedEdit
+from .plan import MigrationPlan, PrecomputedEdit
 from .runs import ANY_MIGRATION, MigrationSelector, list_known_paths
 from .selection import ChosenValue
 from .transaction import MigrationContext, MigrationProgress

@@ -12,12 +12,12 @@ from pathlib import PurePath
 
 from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
+from ..project.migrated import notes
+from ..project.migrated.notes import FileNote, FileTreatment
 from ..records.journal import Journal
 from ..system.repositories import list_search_path
-from . import drafts, notes
+from . import drafts
 from .checkout import Checkout, is_below
-from .notes import FileNote
-from .plan import FileTreatment
 from .runs import belongs_to_folder
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
+from ..project.migrated.notes import FileNote
 from ..records.journal import Journal
-from .notes import FileNote
 from .plan import MigrationPlan
 
 

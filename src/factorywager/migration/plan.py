@@ -8,7 +8,6 @@ from bisect import bisect
 from codecs import BOM_UTF8
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from enum import StrEnum
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError, CorruptError
@@ -20,6 +19,7 @@ from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
+from ..project.migrated.notes import FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
 from .selection import ChosenValue
@@ -28,14 +28,6 @@ if TYPE_CHECKING:
     from datetime import datetime
 
 _NEWLINE: Final = re.compile(rb"\r\n?|\n")
-
-
-class FileTreatment(StrEnum):
-    """What happens to the migrated values in their files."""
-
-    KEEP = "keep"
-    BLANK = "blank"
-    REPLACE = "replace"
 
 
 class MigrationStep(NamedTuple):

@@ -16,14 +16,14 @@ from zlib import crc32
 from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
 from ..model.ref import validate_name
-from ..project.dotenv.file_names import parse_profile
 from ..project.folder_services import find_folder_service, list_folder_services
+from ..project.migrated import notes
+from ..project.migrated.journals import _strip_profile
+from ..project.migrated.notes import FileNote
 from ..records.journal import Journal
 from ..system.files.reading import read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file
-from . import notes
 from .importing.finding import find_top
-from .notes import FileNote
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a file of packages
 _LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
@@ -71,13 +71,6 @@ class ProjectServices(NamedTuple):
     def other_than(self, service: str) -> str | None:
         """A service that keeps the project's values apart, if that one has values of others."""
         return next((one for one in self if one not in (None, service)), None)
-
-
-def _strip_profile(journal: Journal[FileNote]) -> str:
-    """The service of a migration's project, without the profile that its file is for."""
-    first = journal.items[0]
-    profile = parse_profile(os.path.basename(first.path or ""))
-    return first.service.removesuffix(f"/{profile}") if profile else first.service
 
 
 def find_common_folder(paths: Sequence[str]) -> str | None:

@@ -13,15 +13,16 @@ from ..model import Ref, Secret
 from ..model.partial_values import PartialValues
 from ..operations import Operations
 from ..project import value_files
+from ..project.migrated import notes
+from ..project.migrated.notes import FileNote, FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.writer import JournalWriter
-from . import drafts, notes
+from . import drafts
 from .attachments import read_edit_values, save_move
 from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
-from .notes import FileNote
-from .plan import FileRewrite, FileTreatment, MigrationStep, PrecomputedEdit, build_plan_from_steps, read_value_to_store
+from .plan import FileRewrite, MigrationStep, PrecomputedEdit, build_plan_from_steps, read_value_to_store
 from .transaction import MigrationContext, finish, write_drafts
 
 

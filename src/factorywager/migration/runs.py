@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
+from ..project.migrated import notes
+from ..project.migrated.journals import apply_move
+from ..project.migrated.notes import FileNote
 from ..records.journal import Journal
-from . import notes
-from .attachments import apply_move
-from .notes import FileNote
 
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id
 

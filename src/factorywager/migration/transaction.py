@@ -31,12 +31,13 @@ from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
+from ..project.migrated import notes
+from ..project.migrated.notes import FileNote
 from ..records.journal import Journal, Stage
 from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
-from . import drafts, notes
-from .attachments import PUBLIC_NAMES, encode_attachments
-from .notes import FileNote
+from . import drafts
+from .attachments import PUBLIC_NAMES, build_file_notes, encode_attachments, read_permissions
 from .plan import FileRewrite, MigrationPlan, MigrationStep
 from .runs import get_real_cwd
 
@@ -254,8 +255,8 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
     yield from require_unchanged(context, plan)
     for file in plan.last_beside:
         yield context.work(partial(file.write, rehearse=True))
-    accesses = yield Work(lambda: notes.read_permissions(plan), operations.terms().deadline)
-    files = notes.build_file_notes(plan, accesses)
+    accesses = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
+    files = build_file_notes(plan, accesses)
     raw = {step.source.path: step.source.raw for step in plan.steps}
     attachments = {
         notes.original_name(number): Secret(raw[file.path])

@@ -24,15 +24,16 @@ from ..flow import Flow, Work
 from ..flow.progress import Progress
 from ..formats import registry
 from ..model import Secret
+from ..project.migrated import notes
+from ..project.migrated.notes import FileNote
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
 from ..records.writer import JournalWriter
-from . import drafts, notes
+from . import drafts
 from .attachments import is_copied_folder, save_move
 from .checkout import find_worktree_users
 from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
-from .notes import FileNote
 from .transaction import MigrationContext, MigrationPhase
 from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, undo_entries
 from .undo_manifests import undo_manifests

@@ -9,15 +9,15 @@ from typing import Literal, NamedTuple, TypeAlias
 from ..flow import Flow
 from ..flow.progress import Progress
 from ..model import Ref, Secret
+from ..project.migrated import notes
+from ..project.migrated.notes import EntryNote, FileNote
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.reader import JournalReader
 from ..records.writer import JournalWriter
 from ..stores.abilities import RevisesMany
 from ..stores.store import Options
-from . import notes
 from .attachments import save_move
-from .notes import EntryNote, FileNote
 from .transaction import MigrationContext, MigrationPhase
 
 _BATCH_SIZE = 250  # entries; other writers of the vault wait for less than a tenth of a second

@@ -9,17 +9,18 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ..flow import Flow, Work
 from ..model import Secret
-from . import drafts, notes
+from ..project.migrated import notes
+from . import drafts
 from .attachments import save_move
 from .checkout import is_below
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
     from ..project.manifest_file import ManifestChange
+    from ..project.migrated.notes import FileNote
     from ..records.journal import Journal
     from ..records.reader import JournalReader
     from ..records.writer import JournalWriter
-    from .notes import FileNote
     from .transaction import MigrationContext
 
 _Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]

@@ -17,7 +17,6 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..addons.integrations.setup import npm
 from ..errors import AccessDeniedError, BestPracticeWarning, CorruptError, DeadlineError, PlatformError, warn
 from ..flow import Deadline, Flow
 from ..model.home import user_home
@@ -27,6 +26,7 @@ from ..system.files.exchange import read_if_exists
 from ..system.files.reading import FileKind
 from ..system.processes import Command, RunProcess, find_program
 from .child_environment import NPM_PREFIXES, ChildEnvironment
+from .npm_files import list_missing_variables, list_npm_files
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -53,8 +53,8 @@ _SCRIPT_COMMANDS: Final = ("run", "run-script", "start", "stop", "restart", "tes
 def list_npm_references(parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """The variables that npm's environment needs, each with a reference."""
     environment = {os.fsdecode(name): os.fsdecode(value) for name, value in parent.items()}
-    listed, text = map(_read_text, npm.paths(environment, user_home() or os.devnull, os.path.lexists))
-    return {name.encode(): reference.encode() for name, reference in npm.list_missing_variables(listed, text).items()}
+    listed, text = map(_read_text, list_npm_files(environment, user_home() or os.devnull, os.path.lexists))
+    return {name.encode(): reference.encode() for name, reference in list_missing_variables(listed, text).items()}
 
 
 def find_unneeded_logins(
@@ -105,7 +105,7 @@ def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:
 
 def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
     """The environment of npm behind the broker: placeholders are in the place of its logins."""
-    from ..addons.integrations.placeholders import request_placeholder
+    from .broker_client import request_placeholder
 
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}

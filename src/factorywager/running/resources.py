@@ -15,6 +15,7 @@ from .environment import encode_name, respell_names
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from ..addons.leases.renewal import LeaseRenewal
     from ..cli.session import Session
     from ..flow import Flow
     from ..model import Secret
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from ..system.supervision.private_folder import ValueFiles
     from .child_environment import ChildEnvironment
     from .declared import DeclaredValues
-    from .lease_renewal import LeaseRenewal
     from .plan import CommandInput, RunPlan
     from .watch import RunWatch
 
@@ -173,7 +173,7 @@ class RunResources:
                 self.value_files = MemoryFiles()
         if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
             from ..addons.leases.leases import LeaseManager
-            from .lease_renewal import LeaseRenewal
+            from ..addons.leases.renewal import LeaseRenewal
 
             leases = LeaseManager(self.session.operations, os.environ, self.session.output.warning)
             if self.watch is not None:

@@ -126,3 +126,20 @@ class RunProcess(Request[ProcessResult]):
             self._abandoned = True
             if self._child is not None:
                 self._child.kill()  # a task that was cancelled leaves no program behind
+
+
+def require_in_path(program: str, environment: Mapping[str, str]) -> str:
+    """The path of one of our programs, as other programs find it.
+
+    Raises:
+        PlatformError: they would not.
+    """
+    try:
+        return find_program(program, environment)
+    except PlatformError:
+        from ..model.installation import format_global_install_hint
+
+        raise PlatformError(
+            f"{program} is not in PATH, so other tools cannot start it",
+            hint=f"{format_global_install_hint()}; then try again",
+        ) from None

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.addons.integrations.placeholders import BROKER_HOST, request_placeholder
 from factorywager.errors import FactoryWagerError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model.settings import BROKER
+from factorywager.running.broker_client import BROKER_HOST, request_placeholder
 
 from .conftest import OTHER
 from .running import API, MARK, VALUE, Answer, Running, ask, basic, credential

@@ -11,11 +11,11 @@ from queue import SimpleQueue
 
 import pytest
 
-from factorywager.addons.broker import agent_variables
 from factorywager.addons.broker.commands.mcp_server import MAX_TIMEOUT, build_server
-from factorywager.addons.integrations.agent_variables import FORWARDED_VARIABLES, is_store_variable
 from factorywager.addons.integrations.setup.codex import TOOL_TIMEOUT
 from factorywager.errors import CorruptError
+from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+from factorywager.running import agent_variables
 from factorywager.running.environment import build_environment, read_own_environment
 from factorywager.system.bus import address
 from factorywager.system.bus.address import BusAddress, session_bus_addresses

@@ -21,11 +21,11 @@ from urllib.parse import parse_qs
 import pytest
 
 from factorywager.addons.leases.aws import AwsLeaseIssuer
-from factorywager.addons.leases.lease import AuthLookup
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, FactoryWagerError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
+from factorywager.project.sources.lease_record import AuthLookup
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.aws import REGION, Moto

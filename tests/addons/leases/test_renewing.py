@@ -12,15 +12,15 @@ import pytest
 
 import factorywager.addons.leases.leases as module
 from factorywager.addons import leases as room
-from factorywager.addons.leases.lease import LeaseRecord
 from factorywager.addons.leases.lease_ledger import LeaseLedger
 from factorywager.addons.leases.leases import LeaseManager
-from factorywager.addons.leases.openbao import TOKEN_TTL, OpenBaoLeaseIssuer, build_openbao_config
+from factorywager.addons.leases.openbao import TOKEN_TTL, OpenBaoLeaseIssuer
+from factorywager.addons.leases.renewal import LeaseRenewal
 from factorywager.errors import AccessDeniedError, DeadlineError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.operations import Operations
-from factorywager.running.lease_renewal import LeaseRenewal
+from factorywager.project.sources.lease_record import LeaseRecord, build_openbao_config
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.forks import die_at_line, fork, status_of

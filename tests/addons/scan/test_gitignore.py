@@ -10,7 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from factorywager.addons.scan.gitignore import IgnoreRules
+from factorywager.matching.gitignore import IgnoreRules
 from harness.parts import require
 
 pytestmark = pytest.mark.external

@@ -15,9 +15,9 @@ from factorywager.addons.sync.merging import SyncConsent
 from factorywager.blocking import Secrets
 from factorywager.errors import ConflictError, CorruptError, UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.migration.plan import FileTreatment
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
+from factorywager.project.migrated.notes import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.stores.team import storage
 from factorywager.stores.team.opened import OpenTeam

@@ -19,7 +19,6 @@ from ...system.files.private import create_private, discard, make_directory, rea
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
-_DAY: Final = timedelta(days=1)
 
 
 def record_backup(store: str) -> None:
@@ -53,18 +52,6 @@ def _ensure_file(name: str, content: bytes) -> str:
     with suppress(FileExistsError):
         create_private(path, content)
     return path
-
-
-def latest(store: str) -> datetime | None:
-    """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it.
-
-    .. versionadded:: 1.4
-    """
-    try:
-        made = datetime.fromtimestamp(os.stat(records_home(RECORDS_DIRECTORY, store)).st_mtime, UTC)
-    except (OSError, UnavailableError):
-        return None
-    return None if made > datetime.now(UTC) + _DAY else made
 
 
 _UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import StoreError
 from ...model.settings import HOME
+from ...records.last_backup import latest
 from ...system.timers import hash_timer_name
 from . import local_backups
 
@@ -49,9 +50,7 @@ def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
     store = next((word.removeprefix("--store=") for word in timer.words if word.startswith("--store=")), None)
     if store is None:  # the user's own command
         return []
-    last = local_backups.latest(_name_record(timer.directory, store)) or local_backups.latest(
-        store
-    )  # 1.4.0 kept only the second
+    last = latest(_name_record(timer.directory, store)) or latest(store)  # 1.4.0 kept only the second
     if last is None and timer.path is not None:
         last = datetime.fromtimestamp(timer.path.stat().st_mtime, UTC)
     if last is not None and now - last < _OVERDUE:

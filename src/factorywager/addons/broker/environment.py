@@ -9,9 +9,8 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError
 from ...model.named_tuple import NamedTuple
 from ...model.settings import BROKER
 from ...system.files.reading import read_regular_file
@@ -41,17 +40,6 @@ _GRPC_PROXY_VARIABLES: Final = (
 LOOPBACK_NO_PROXY: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
 _MAX_BUNDLE_BYTES: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
-
-# Commands that give a value to their caller, or decide what it may do.
-_REVEALING_COMMANDS: Final = frozenset(
-    {"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui", "ssh", "forward"}
-)
-_REVEALING_OPTIONS: Final = {
-    **dict.fromkeys(("list", "set", "generate-jwt"), ("show",)),
-    **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files
-    "vault backup": ("sheet", "split"),
-}
-_POLICY_COMMANDS: Final = frozenset({"allow", "rule add"})
 
 
 class CaBundle(NamedTuple):
@@ -181,28 +169,3 @@ def _exempts_rule(exception: str, rule: AllowedRequest) -> bool:
     return matches_no_proxy(rule.host.replace("*", "any"), rule.port, exception) or rule.matches_server(
         exception.lower(), rule.port
     )
-
-
-def check_command_allowed(command: str, options: object) -> None:
-    """Refuse commands that a program behind the broker must not use.  This prevents accidents, and nothing more.
-
-    Raises:
-        AccessDeniedError: it is one of them.
-    """
-    giving = [f"--{name}" for name in _REVEALING_OPTIONS.get(command, ()) if getattr(options, name)]
-    if command in _REVEALING_COMMANDS or giving:
-        _reject(
-            " ".join([command, *giving]),
-            "is disabled under `fw run --broker` because it would reveal secrets",
-            "use the placeholder in the environment variable; the broker replaces it in allowed requests",
-        )
-    if command in _POLICY_COMMANDS:
-        _reject(
-            command,
-            "is disabled under `fw run --broker`",
-            "run it in another terminal; if you are an agent, ask the user to do so",
-        )
-
-
-def _reject(command: str, why: str, hint: str) -> NoReturn:
-    raise AccessDeniedError(f"`fw {command}` {why}", hint=hint)

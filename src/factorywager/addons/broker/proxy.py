@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...errors import UnavailableError
 from ...model.installation import format_extra_hint
 from ...model.named_tuple import NamedTuple
-from ..integrations.placeholders import BROKER_HOST
+from ...running.broker_client import BROKER_HOST
 
 try:
     import h11

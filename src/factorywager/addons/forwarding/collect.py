@@ -6,10 +6,9 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from ...errors import AccessDeniedError, AmbiguousError, ArgumentValueError, NotFoundError
+from ...errors import AccessDeniedError, ArgumentValueError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.ref import HELPERS
 from ...model.settings import FORWARDED
 from ...operations import Operations
 from ...operations.follow import check_reachable, follow
@@ -21,8 +20,6 @@ from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.resolver import Resolver
 from ...running.declared import select_declared
 from ...stores.forwarded.protocol import name_variables_service
-from ..integrations.helpers.request import parse_entry_name
-from ..integrations.registry import HELPER_TOOLS
 from .snapshot import ForwardedSecrets
 
 
@@ -126,26 +123,6 @@ def hold_back(
         elif place.variable not in selected[place.resolver]:
             labels.append(place.variable)
     return labels
-
-
-def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
-    """Return the entry of a tool's credentials, such as ``git:https://github.com``; ``None`` for any other name.
-
-    Raises:
-        AmbiguousError: the name has no user, and several users have credentials for that place.
-    """
-    tool = name.partition(":")[0]
-    wanted = parse_entry_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
-    if wanted is None:
-        return None
-    place, user = wanted
-    stored = {info.name: parse_entry_name(tool, info.name) for info in (yield from operations.list(HELPERS))}
-    matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
-    if name in stored or not matches:
-        return Ref(HELPERS, name) if name in stored or tool != "npm" else None
-    if len(matches) > 1:
-        raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
-    return Ref(HELPERS, matches[0])
 
 
 def add_entry(snapshot: ForwardedSecrets, operations: Operations, ref: Ref) -> Flow[None]:

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     from ...errors import FactoryWagerError
     from ...flow import Flow
-    from .helpers.request import CredentialRequest, FoundCredential, ToolReply
+    from ...model.credential_request import CredentialRequest, FoundCredential, ToolReply
     from .setup.change import Exists, LoginCall, ToolChange, ToolLogin
     from .setup.logins import StoredLogins
 

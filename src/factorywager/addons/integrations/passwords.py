@@ -66,7 +66,7 @@ class Passwords:
         password = yield from self._get(service, user)
         if password is None or not has_broker_address():
             return password
-        from .placeholders import request_placeholder
+        from ...running.broker_client import request_placeholder
 
         name, deadline = f"{user} in {service}", Deadline(self._operations.timeout)
         return (yield from request_placeholder(name, password.encode(), service, deadline))

@@ -8,14 +8,8 @@ from typing import TYPE_CHECKING, Final, cast
 if TYPE_CHECKING:
     from .interfaces import Integrable, Tool
 
-INTEGRATION_TOOLS: Final = (
-    *("git", "docker", "aws", "kubectl", "cargo", "terraform", "ansible"),
-    *("npm", "pnpm", "pip", "uv", "ssh", "google", "bazel"),
-)
 # coding agents, which are set up for one project
 AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")
-# npm asks no program, pip and uv ask `factorywager-keyring`, and ssh asks `askpass`
-HELPER_TOOLS: Final = (*(tool for tool in INTEGRATION_TOOLS if tool not in ("npm", "pip", "uv", "ssh")), "askpass")
 
 
 def helper(name: str) -> Tool:

@@ -27,8 +27,8 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
         UnavailableError: the broker does not respond.
     """
     from ...project.manifest.compiled import Manifest
+    from ...running.broker_client import parse_server
     from ..broker.status_client import fetch_status
-    from .placeholders import parse_server
 
     server = parse_server(places[0])
     host, _, port = server.partition(":")

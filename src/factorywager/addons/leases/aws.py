@@ -23,13 +23,14 @@ from ...errors import (
 from ...flow import Flow, Work
 from ...model import Secret
 from ...model.shell import format_clock_advice
+from ...project.sources.lease_record import AuthLookup
 from ...stores.aws.forms import FormClient, find_xml_text
 from ...stores.aws.identity import TOKENS, AwsAccess, AwsIdentity
 from ...stores.aws.responses import EXPIRED_SESSION_ERRORS
 from ...stores.aws.stored_key import parse_stored_key
 from ...stores.rest import RestResponse
 from ...stores.store import Terms
-from .lease import AuthLookup, ExpiringLeaseIssuer, LeaseGrant
+from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 _HOUR: Final = 3600
 # A RoleSessionName, as botocore describes AssumeRole

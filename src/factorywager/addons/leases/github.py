@@ -32,12 +32,13 @@ from ...flow import Flow, Pause
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
 from ...model.shell import format_clock_advice, redirect_input
+from ...project.sources.lease_record import AuthLookup
 from ...stores.origin import parse_origin
 from ...stores.remote import Throttle, send_with_retries
 from ...stores.store import Terms
 from ...system.http import HttpClient, HttpRequest, HttpResponse
 from ...system.http_message import Headers
-from .lease import AuthLookup, ExpiringLeaseIssuer, LeaseGrant
+from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey

@@ -3,61 +3,22 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
-from typing import Any, Final, NamedTuple, Protocol, TypeAlias
+from collections.abc import Mapping
+from typing import Final, NamedTuple, Protocol
 
 from ...errors import UnrevokedError
-from ...flow import Deadline, Flow
+from ...flow import Flow
 from ...model import Secret
 from ...model.stored_format import StoredFormat
+from ...project.sources.lease_record import AuthLookup, LeaseRecord
 from ...records.journal import Codec
 from ...records.reader import JournalKind
 from ...stores.store import Terms
-
-ISSUERS: Final = {
-    "aws": ("AWS", "role"),
-    "azure": ("Azure", "resource"),
-    "github": ("GitHub", "account"),
-    "google": ("Google Cloud", "account"),
-    "kubernetes": ("Kubernetes", "account"),
-}
-"""The issuers that have a table of their own in a source: the name for people, and the key that says whose it is."""
-
-
-class LeaseRecord(NamedTuple):
-    """Everything needed to find a lease again. It holds no value.
-
-    Attributes:
-        source: the name of its source in the manifest.
-        project: the project's name.
-        kind: the kind of issuer: ``openbao``, ``command``, or one of `ISSUERS`.
-        means: the issuer's configuration: everything it needs besides the key.
-        holder: the name of the file that the run with this lease locks.
-    """
-
-    source: str
-    project: str
-    kind: str
-    means: Mapping[str, Any]
-    holder: str = ""
-
-    @property
-    def place(self) -> str:
-        """Its origin, for people."""
-        if self.kind in ("openbao", "command"):
-            return str(self.means["path"] if self.kind == "openbao" else self.means["argv"][0])
-        issuer, key = ISSUERS[self.kind]
-        return f"{issuer} {self.means.get(key, '')}".rstrip()
-
 
 FORMAT: Final = StoredFormat("the lease record", 1)
 JOURNAL_KIND: Final = JournalKind(
     "leases", "lease", Codec(FORMAT, LeaseRecord._asdict, lambda document: LeaseRecord(**document))
 )
-
-
-AuthLookup: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
-"""The credential that the source's table ``auth`` names by a key, such as ``key``; ``None`` if it names none."""
 
 
 class LeaseGrant(NamedTuple):
@@ -109,27 +70,6 @@ class LeaseIssuer(Protocol):
     def close(self) -> None:
         """Close connections."""
         ...
-
-
-def build_lease_record(
-    source: str, project: str, said: Mapping[str, Any], directory: str, environment: Mapping[str, str]
-) -> LeaseRecord:
-    """The lease that a source of a project's file describes; it is not obtained yet.
-
-    Args:
-        said: the source's table, which has one issuer; spans of time are seconds there.
-        directory: that of the file.
-    """
-    if "command" in said:
-        return LeaseRecord(source, project, "command", {"argv": said["command"], "directory": directory})
-    if "path" in said:
-        from .openbao import build_openbao_config
-
-        return LeaseRecord(
-            source, project, "openbao", build_openbao_config(said["path"], environment, said.get("request"))
-        )
-    kind = next(each for each in ISSUERS if each in said)
-    return LeaseRecord(source, project, kind, said[kind])
 
 
 class ExpiringLeaseIssuer:

@@ -16,13 +16,14 @@ from ...errors import NotFoundError, StoreError, UnrevokedError
 from ...flow import Flow, Work
 from ...model import Secret
 from ...operations import Operations
+from ...project.sources.lease_record import LeaseRecord
 from ...records.journal import Journal
 from ...records.reader import JournalReader, open_persistent_journals
 from ...stores.store import Terms
 from ...stores.vault.translate import FAILURES
 from ...system.files.lock import FileLock
 from ...system.files.private import discard
-from .lease import JOURNAL_KIND, LeaseIssuer, LeaseRecord, create_lease_issuer
+from .lease import JOURNAL_KIND, LeaseIssuer, create_lease_issuer
 
 LeaseJournal: TypeAlias = Journal[LeaseRecord]
 

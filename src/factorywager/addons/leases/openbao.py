@@ -22,7 +22,7 @@ from ...errors import (
 )
 from ...flow import Flow
 from ...model import Secret
-from ...stores.openbao.access import read_bao_variable
+from ...project.sources.lease_record import CREATE_TOKEN_PATH
 from ...stores.openbao.location import SCHEME
 from ...stores.openbao.responses import OpenBaoResponse
 from ...stores.openbao.session import OpenBaoSession
@@ -31,31 +31,6 @@ from ...stores.store import Terms
 from .lease import LeaseGrant
 
 TOKEN_TTL: Final = 900  # seconds that a lease outlives a run that does not renew it: a laptop may sleep for a while
-
-# The settings that lead to a server; none is secret.
-_CONNECTION_SETTINGS: Final = (
-    *("ADDR", "AGENT_ADDR", "NAMESPACE", "CLIENT_CERT", "CLIENT_KEY"),
-    *("CACERT", "CACERT_BYTES", "CAPATH", "TLS_SERVER_NAME"),
-)
-_CREATE_TOKEN_PATH: Final = "auth/token/create"  # noqa: S105
-
-
-def build_openbao_config(
-    path: str, environment: Mapping[str, str], request: Mapping[str, Any] | None = None
-) -> dict[str, Any]:
-    """The data that finds the server again, even from an environment that names a different one.
-
-    Args:
-        path: where the server issues credentials: ``database/creds/ROLE``, or ``openbao://HOST/database/creds/ROLE``.
-        request: the data to write to this path; ``None`` if it is read instead.
-    """
-    if request is None and _CREATE_TOKEN_PATH in path:
-        request = {}
-    return {
-        "path": path,
-        "request": request,
-        "reached": {f"BAO_{name}": read_bao_variable(name, environment) or "" for name in _CONNECTION_SETTINGS},
-    }
 
 
 class OpenBaoLeaseIssuer:
@@ -74,7 +49,7 @@ class OpenBaoLeaseIssuer:
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         body = {"ttl": f"{TOKEN_TTL}s", "renewable": True, "display_name": "factorywager-lease"}
-        answer = yield from self._session.ask("POST", _CREATE_TOKEN_PATH, terms, dumps(body).encode())
+        answer = yield from self._session.ask("POST", CREATE_TOKEN_PATH, terms, dumps(body).encode())
         if answer.has_error("batch tokens cannot"):
             raise AccessDeniedError(
                 "your token is a batch token, which cannot create the child token that a lease needs",
@@ -84,7 +59,7 @@ class OpenBaoLeaseIssuer:
         if answer.status == 403:
             raise AccessDeniedError(
                 "your token is not allowed to create the child token that a lease needs",
-                hint=f'add this rule to your policy: path "{_CREATE_TOKEN_PATH}" {{ capabilities = ["update"] }}',
+                hint=f'add this rule to your policy: path "{CREATE_TOKEN_PATH}" {{ capabilities = ["update"] }}',
                 store=STORE,
             )
         return Secret(_get_token(_require_success(answer)))

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from ...flow import Deadline
 from ...flow.time_slices import Steps
+from ...project.exclusions import ScanRules
 from ...system.files.descriptor import (
     IN_CLOUD,
     describe_skip_reason,
@@ -27,7 +28,6 @@ from ...system.files.descriptor import (
 from ...system.files.reading import STDIN, open_no_follow
 from ...system.repositories import REPOSITORY_ENTRIES, resolve_git_file
 from .archives import ArchiveSearch
-from .exclusions import ScanRules
 from .finding import Findings, ScanTarget
 from .locator import FileLocator
 from .names import FileNameLocator

@@ -141,18 +141,6 @@ class ExclusionCount(NamedTuple):
     directories: int
 
 
-def format_entry_arguments(service: str, name: str) -> str:
-    """An entry, as commands take it."""
-    from ...model.shell import quote_argument
-
-    if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
-        from ...model import Ref
-        from ...model.reference import Reference
-
-        return quote_argument(str(Reference(Ref(service, name))))
-    return f"{quote_argument(name)} --service {quote_argument(service)}"
-
-
 class Findings:
     """Collects what a scan finds, what it skips, and how far it has come.
 

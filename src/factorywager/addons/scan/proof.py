@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 from ...flow import Flow
 from ...flow.progress import OnProgress, ignore_progress
-from ...model.shell import quote_argument
+from ...model.shell import format_entry_arguments, quote_argument
 from ...records import keys, leaks, signing
 from ...records.fingerprints import Fingerprints
 from .document import build_document
-from .finding import NOT_STORES, SEEN_BY_OTHERS, format_entry_arguments
+from .finding import NOT_STORES, SEEN_BY_OTHERS
 from .scan import ScanReport, Scope, scan, scan_with_key
 from .sealing import FORMAT, seal
 from .stored_values import CONFIGURATION_ONLY

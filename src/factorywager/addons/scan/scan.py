@@ -15,12 +15,13 @@ from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...flow.time_slices import Steps, run_in_slices
 from ...model import Ref
 from ...model.home import user_home
+from ...project.exclusions import FWIGNORE, GITIGNORE, ScanRules
 from ...records import keys
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...system.files.reading import STDIN
 from .archives import ArchiveSearch
 from .baseline import Baseline
-from .exclusions import FWIGNORE, GITIGNORE, CommittedRules, ScanRules
+from .exclusions import CommittedRules
 from .exposure import add_exposure, add_git_exposure
 from .files import FileLimits, FileSearch
 from .finding import ExclusionCount, Finding, Findings, SkippedPath, UnsearchedPath

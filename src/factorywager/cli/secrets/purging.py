@@ -14,11 +14,11 @@ from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...middleware.history import RECORD_KIND
 from ...middleware.offline import OfflineMiddleware
-from ...migration.notes import MIGRATIONS
 from ...model import Ref, Secret
 from ...model.home import records_home
 from ...model.secret import is_protected
 from ...operations import Operations
+from ...project.migrated.notes import MIGRATIONS
 from ...records import leaks
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
 from ...records.journal import Journal

@@ -24,10 +24,10 @@ from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.migrated.notes import FileNote
     from ...project.project import Project
     from ...project.value_files import ValueFile
     from ...records.journal import Journal
-    from ..notes import FileNote
     from .migrate import Options
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.output import escape_text, write_stderr
+from ...cli.secrets.reference_warnings import warn_of_sharing
 from ...model import Ref
 from ..importing.cautions import join_names
-from ..reference_warnings import warn_of_sharing
 from ..transaction import describe_conflicts
 from .import_report import name_store
 from .labels import describe_kind

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions, DryRunOptions, flag, option, parse_new_name, remaining, repeated
 from ...cli.results import Result
+from ...cli.secrets.reference_warnings import warn_of_sharing
 from ...cli.session import Session
 from ...cli.terminal import progress as line
 from ...cli.terminal.secret_input import read_password
@@ -35,14 +36,13 @@ from ...model import Ref, standard_names
 from ...model.ref import validate_name
 from ...project import value_files
 from ...project.folder_services import plan_service_record
+from ...project.migrated.notes import FileTreatment
 from ...project.value_files import ValueFile
 from ...records.journal import Stage
 from .. import runs
 from ..leftover_drafts import list_unknown_drafts
 from ..migrations import MigrationJob, Migrator, reject_interrupted
 from ..ownership import find_entries_of_other_folders
-from ..plan import FileTreatment
-from ..reference_warnings import warn_of_sharing
 from ..runs import MigrationSelector
 from ..selection import limit_to_service
 from .choice import MigrateChoice, apply_selection, choose_values
@@ -61,8 +61,8 @@ from .runs import (
 
 if TYPE_CHECKING:
     from ...project.manifest_file import ManifestChange
+    from ...project.migrated.notes import FileNote
     from ...records.journal import Journal
-    from ..notes import FileNote
     from .documents import Forgotten, Migrated, MigrationRuns, Reverted
 
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...cli.output import escape_text
-from ..plan import FileTreatment
+from ...project.migrated.notes import FileTreatment
 
 if TYPE_CHECKING:
     from ...cli.output import Output

@@ -16,9 +16,9 @@ from ...formats.document import OTHERS_STAY
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
+from ...project.migrated.notes import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file
-from ..plan import FileTreatment
 from ..runs import belongs_to_folder, get_real_cwd
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
@@ -28,8 +28,8 @@ from .starts import StartAdvice
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.migrated.notes import FileNote
     from ...records.journal import Journal
-    from ..notes import FileNote
     from ..plan import MigrationPlan, MigrationStep
     from ..selection import SkippedValue
     from .choice import MigrateChoice

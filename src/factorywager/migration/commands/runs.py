@@ -16,8 +16,8 @@ from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.migrated.notes import FileNote
     from ...records.journal import Journal
-    from ..notes import FileNote
     from ..undo_entries import UndoneItem
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted
 

@@ -16,8 +16,8 @@ from ...model.ref import entry_name
 from ...project.dotenv.file_names import is_dotenv_name
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.inventory import take_inventory
+from ...project.migrated import notes
 from ...system.repositories import find_worktree_root
-from .. import notes
 from ..checkout import Checkout, find_checkout, open_resolver
 from ..config_write_back import plan_config_write_back, read_config_files
 from ..mcp.configs import is_mcp_file
@@ -34,9 +34,9 @@ from .undo_report import UndoReport
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
+    from ...project.migrated.notes import FileNote
     from ...records.journal import Journal
     from ..importing.readers import RepositorySurvey
-    from ..notes import FileNote
     from .documents import UndoneImport
 
 

@@ -17,8 +17,8 @@ from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.migrated.notes import FileNote
     from ...records.journal import Journal
-    from ..notes import FileNote
     from ..undo_entries import UndoneItem
     from ..write_back import FileWithStandIns, StoredEntry, WriteBack
     from .documents import RemainingSecret, RevertedPart, UndoneImport

@@ -13,8 +13,9 @@ from ...errors import FactoryWagerError, LockedError
 from ...flow.progress import OnProgress
 from ...project.dotenv.layout import DotenvLayout, is_within
 from ...project.folder_services import plan_service_record
+from ...project.migrated.notes import FileTreatment
 from ..migrations import MigrationJob, Migrator
-from ..plan import FileTreatment, PrecomputedEdit
+from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector
 from ..selection import ChosenValue
 from ..transaction import MigrationProgress

@@ -21,9 +21,10 @@ from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.layout import DotenvFile
 from ...project.folder_services import plan_service_record
 from ...project.manifest import conversion
+from ...project.migrated.notes import FileTreatment
 from ...project.needs.declaration_drafts import is_declarable
 from ..migrations import MigrationJob
-from ..plan import FileTreatment, PrecomputedEdit
+from ..plan import PrecomputedEdit
 from ..selection import ChosenValue
 from .entry_names import EntryNamer
 from .manifests import declare_variables

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...project.manifest.compiled import Declaration
+    from ...project.migrated.notes import FileNote
     from ...project.value_files import ValueFile
     from ...records.journal import Journal
-    from ..notes import FileNote
 
 
 class ImportTarget(NamedTuple):

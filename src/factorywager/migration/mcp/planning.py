@@ -14,10 +14,11 @@ from ...formats.document import KeyPath
 from ...formats.found import FoundValue
 from ...model import Ref
 from ...model.reference import format_reference
+from ...project.migrated.notes import FileTreatment
 from ...project.value_files import ValueFile
 from ..importing.targets import find_project
 from ..migrations import MigrationJob
-from ..plan import FileTreatment, PrecomputedEdit
+from ..plan import PrecomputedEdit
 from ..project_services import ProjectServices
 from ..selection import ChosenValue
 from .configs import McpConfig

@@ -18,8 +18,8 @@ from .wrapping import WrappedReference, get_value, list_references, read_wrapper
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
     from ...model import Secret
+    from ...project.migrated.notes import FileNote
     from ..checkout import Checkout
-    from ..notes import FileNote
 
 
 def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> bytes:

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import closing
 from typing import TYPE_CHECKING
 
+from ...flow import Flow
+from ..inventory import take_inventory
 from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
@@ -30,3 +34,13 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
         fix += f" and run `fw setup {variable}`"
     state = "set" if line.text.strip("'\"") else "empty"
     return f"{variable} is {state} in {file.format_place(variable)}, {hides}; {fix} to use it"
+
+
+def find_hiding_lines(resolver: Resolver, names: Iterable[str]) -> Flow[list[str]]:
+    """A warning for each of these variables that has a stored value, which a line keeps from the program."""
+    warnings = {name: text for name in names if (text := describe_hiding_line(resolver, name))}
+    if not warnings:
+        return []
+    with closing((yield from take_inventory(resolver, warnings, everywhere=False))) as inventory:
+        stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
+    return [text for name, text in warnings.items() if name in stored]

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ...addons.scan.exclusions import FWIGNORE, GITIGNORE, ScanRules
 from ...addons.scan.finding import Findings
 from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
@@ -17,6 +16,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link
 from ...system.files.reading import read_regular_file
+from ..exclusions import FWIGNORE, GITIGNORE, ScanRules
 from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..manifest.compiled import Manifest
 from ..manifest.composing import list_inputs

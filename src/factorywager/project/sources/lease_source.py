@@ -12,8 +12,8 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...addons.leases.lease import AuthLookup, LeaseRecord
     from ...addons.leases.leases import LeaseManager
+    from .lease_record import AuthLookup, LeaseRecord
 
 
 class LeaseSource:

@@ -260,8 +260,8 @@ class ProjectSources:
         return FileSource(name, path, find_worktree_root(root) or root, self._environment, self._allowed, identity)
 
     def _open_lease(self, name: str, source_keys: Mapping[str, Any]) -> Source:
-        from ...addons.leases.lease import ISSUERS, build_lease_record
         from ..manifest.policy import parse_duration
+        from .lease_record import ISSUERS, build_lease_record
         from .lease_source import LeaseSource
 
         def auth(key: str, deadline: Deadline) -> Flow[Secret | None]:

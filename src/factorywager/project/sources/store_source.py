@@ -218,7 +218,7 @@ class StoreSource:
             with suppress(NotFoundError):
                 value = yield from read(operations, reference)
         else:
-            from ...addons.integrations.helpers.lookup import read_password
+            from ...operations.tool_credentials import read_password
 
             value = yield from read_password(operations, foreign_entry)
             for entry in (yield from operations.list_foreign(foreign_entry)) if value is None else ():

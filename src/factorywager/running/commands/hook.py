@@ -251,7 +251,7 @@ def _resolve_shell_values(
         texts = reveal_and_wipe({name: each for name, each in given.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
-            from .run_notes import mention_once
+            from ..run_notes import mention_once
 
             admits = make_name_filter(manifest, found, (), (), is_scoped=False)
             request = DeliveryRequest(

@@ -94,12 +94,12 @@ def run(session: Session, options: Options) -> Result[None]:
     broker: BrokeredRun | None = None
     plan_run = build_plan
     if options.sandbox:
-        from ...addons.sandbox.commands.run_sandbox import SandboxedRun
+        from ...addons.sandbox.sandboxed_run import SandboxedRun
 
         broker = SandboxedRun(session, options)
         plan_run = broker.build_plan
     elif options.broker:
-        from ...addons.broker.commands.run_broker import BrokeredRun
+        from ...addons.broker.brokered_run import BrokeredRun
 
         broker = BrokeredRun(session, options)
     resources = RunResources(
@@ -130,7 +130,7 @@ def _restore_filtered(session: Session) -> None:
     if has_broker_address() and BROKER_ENV in os.environ:
         return
     if BROKER_ENV in os.environ or may_be_filtered(session.parent_pid):
-        from ...addons.broker.agent_variables import read_environment, restore_variables
+        from ..agent_variables import read_environment, restore_variables
 
         if lost := restore_variables(read_environment(session.parent_pid)):
             session.output.warning(f"the agent did not pass on {', '.join(lost)}; forward it in this server's entry")
@@ -169,18 +169,18 @@ def _print_plan_warnings(session: Session, plan: RunPlan) -> None:
     for warning in plan.warnings:
         session.output.warning(warning)
     if plan.advice or plan.mentions:
-        from .run_notes import mention_once, warn_once
+        from ..run_notes import mention_once, warn_once
 
         for text in plan.mentions:
             mention_once(session.output, text)
         for text in plan.advice:
             warn_once(session.output, text)
     if plan.is_empty:
-        from .run_notes import warn_of_no_values
+        from ..run_notes import warn_of_no_values
 
         warn_of_no_values(session.output, plan.project)
     elif plan.overriding and any(map(os.path.lexists, (".env", ".env.local"))):
-        from .run_notes import warn_of_other_values
+        from ..run_notes import warn_of_other_values
 
         warn_of_other_values(session.output, plan.overriding)
 

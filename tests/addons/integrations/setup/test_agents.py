@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.addons.integrations.agent_variables import FORWARDED_VARIABLES
 from factorywager.addons.integrations.setup.agents import AgentIntegration
 from factorywager.addons.integrations.setup.difference import format_diff
 from factorywager.errors import ConflictError, CorruptError
 from factorywager.formats.json_editing import load_json
+from factorywager.model.agent_variables import FORWARDED_VARIABLES
 from factorywager.model.settings import SETTINGS
 
 from .conftest import Helpers

@@ -16,7 +16,7 @@ import pytest
 from factorywager import records
 from factorywager.addons.integrations import registry, setup
 from factorywager.addons.integrations.setup.change import LoginCall, ToolLogin
-from factorywager.addons.integrations.setup.files import find_setting, require_in_path, tool_paths
+from factorywager.addons.integrations.setup.files import find_setting, tool_paths
 from factorywager.addons.integrations.setup.integrations import Integrations
 from factorywager.addons.integrations.setup.logins import StoredLogins
 from factorywager.addons.integrations.setup.verification import LoginVerifier, Verification
@@ -24,9 +24,11 @@ from factorywager.errors import NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
+from factorywager.model.credential_request import INTEGRATION_TOOLS
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system import files
+from factorywager.system.processes import require_in_path
 from harness.forks import die_at_line, fork, status_of
 from harness.plugin.repeats import often
 
@@ -77,7 +79,7 @@ def _random_text(tool: str) -> str | None:
 
 
 @pytest.mark.external  # git
-@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
+@pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
 def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
     module = registry.integration(tool)
     changed = 0
@@ -154,7 +156,7 @@ def test_the_files_of_any_configuration_come_back(place: Place) -> None:
         run(other.undo(tool) if verb == "undo" else other.integrate(tool, ()))
 
     for _ in range(often(1000)):
-        for tool in registry.INTEGRATION_TOOLS:
+        for tool in INTEGRATION_TOOLS:
             module = registry.integration(tool)
             paths = tool_paths(tool, env)
             before = _random_files(tool, paths)

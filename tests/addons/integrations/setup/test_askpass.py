@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.addons.integrations import registry
-from factorywager.addons.integrations.helpers.request import CredentialRequest, entry_name
 from factorywager.errors import AmbiguousError, ArgumentValueError
+from factorywager.model.credential_request import CredentialRequest, entry_name
 from harness.parts import require
 
 from .conftest import Helpers

@@ -14,6 +14,7 @@ import pytest
 from factorywager.addons.integrations.setup import npm
 from factorywager.addons.integrations.setup.difference import format_diff
 from factorywager.errors import AccessDeniedError
+from factorywager.running.npm_files import list_missing_variables
 
 from .conftest import Helpers
 from .integrating import done_by, integrate, prepared, texts_of
@@ -212,18 +213,18 @@ def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
     paths = ["list", ".npmrc"]
     earlier = "//example.com/:_authToken=${fw://com.factorywager.helpers/npm%3Aexample.com?}\n"
     reference = "fw://com.factorywager.helpers/npm%3Aexample.com"
-    assert npm.list_missing_variables("", earlier) == {reference: reference}
+    assert list_missing_variables("", earlier) == {reference: reference}
     listed, renewed = npm.change(paths, [None, earlier], [], "factorywager").texts
     assert listed is not None
     assert renewed is not None
     assert "${" not in renewed
-    assert npm.list_missing_variables(listed, renewed) == {"npm_config_//example.com/:_authToken": reference}
+    assert list_missing_variables(listed, renewed) == {"npm_config_//example.com/:_authToken": reference}
     assert npm.change(paths, [listed, renewed], [], "factorywager").texts == (listed, renewed)
 
 
 def test_a_login_that_npm_has_written_since_counts() -> None:
     listed, _ = npm.change(["list", ".npmrc"], [None, "//a.example/:_authToken=old\n"], [], "factorywager").texts
-    assert npm.list_missing_variables(listed or "", "//a.example/:_authToken=new\n") == {}
+    assert list_missing_variables(listed or "", "//a.example/:_authToken=new\n") == {}
 
 
 @pytest.mark.external

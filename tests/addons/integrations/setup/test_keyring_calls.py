@@ -16,7 +16,7 @@ from factorywager.errors import AmbiguousError, CorruptError
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import HELPERS
-from factorywager.operations import Operations
+from factorywager.operations import Operations, tool_credentials
 from factorywager.stores.secret_service import messages
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options
@@ -135,7 +135,7 @@ def test_a_change_between_listing_and_reading_is_noticed(
     raw: RawService, operations: Operations, monkeypatch: pytest.MonkeyPatch, change: str
 ) -> None:
     path = put(raw, ALICE)
-    rank = lookup._rank_entries
+    rank = tool_credentials.rank_entries
 
     def change_then_rank(*arguments: Any) -> Any:
         if change == "renamed":
@@ -144,7 +144,7 @@ def test_a_change_between_listing_and_reading_is_noticed(
             put(raw, ALICE, b"other")
         return rank(*arguments)
 
-    monkeypatch.setattr(lookup, "_rank_entries", change_then_rank)
+    monkeypatch.setattr(tool_credentials, "rank_entries", change_then_rank)
     if change == "renamed":
         assert ask(operations) == b""
     else:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.addons.integrations import registry
+from factorywager.model.credential_request import INTEGRATION_TOOLS
 
 from .conftest import Helpers
 from .home import Home
@@ -27,7 +27,7 @@ def test_every_tool_works_from_one_store_and_its_files_come_back(helpers: Helper
         assert migrated.status == 0, migrated.err
         for name, value in home.typed.items():
             helpers.set(name, value)
-        for tool in registry.INTEGRATION_TOOLS:
+        for tool in INTEGRATION_TOOLS:
             done_by(place, tool)
         listed = json.loads(integrate(place, "--list", "--json").out)
         assert [each["tool"] for each in listed if not (each["integrated"] and each["startable"])] == []
@@ -37,7 +37,7 @@ def test_every_tool_works_from_one_store_and_its_files_come_back(helpers: Helper
             assert use.shows in said, f"{tool}: {said}"
         found = helpers.command("scan", str(place.home), "--json")
         assert found.status == 0, found.out
-        for tool in registry.INTEGRATION_TOOLS:
+        for tool in INTEGRATION_TOOLS:
             done_by(place, tool, "--undo")
         # the store still has them, and so it is seen that a scan finds each
         assert helpers.command("scan", str(place.home)).status == 20

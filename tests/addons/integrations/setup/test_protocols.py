@@ -12,15 +12,16 @@ from factorywager import __version__
 from factorywager.addons.diagnostics.doctor import list_setting_origins
 from factorywager.addons.integrations import registry
 from factorywager.addons.integrations.helpers.failures import read_recent_failures, record_failure
-from factorywager.addons.integrations.helpers.request import (
+from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, FactoryWagerError, LockedError
+from factorywager.model import Secret
+from factorywager.model.credential_request import (
+    HELPER_TOOLS,
     CredentialRequest,
     FoundCredential,
     ToolReply,
     entry_name,
     parse_entry_name,
 )
-from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, FactoryWagerError, LockedError
-from factorywager.model import Secret
 from factorywager.model.settings import Settings
 
 
@@ -45,7 +46,7 @@ def test_an_entrys_name_says_the_place_and_the_user(place: str, user: str) -> No
     assert parse_entry_name("docker", entry_name("git", place, user)) is None
 
 
-@pytest.mark.parametrize("tool", registry.HELPER_TOOLS)
+@pytest.mark.parametrize("tool", HELPER_TOOLS)
 def test_a_failure_is_never_the_answer_that_there_is_none(tool: str) -> None:
     module = registry.helper(tool)
     error = LockedError("the store is locked", store="vault", hint="unlock it")

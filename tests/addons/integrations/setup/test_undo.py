@@ -18,6 +18,7 @@ from factorywager.addons.integrations.setup import agents
 from factorywager.addons.integrations.setup.runs import INTEGRATIONS, read_run
 from factorywager.addons.integrations.setup.states import find_integration_problems
 from factorywager.flow.blocking import run
+from factorywager.model.credential_request import INTEGRATION_TOOLS
 from factorywager.operations import Operations
 from factorywager.records.reader import JournalReader
 from factorywager.stores.vault.store import VaultStore
@@ -74,7 +75,7 @@ def _list_set_up(place: Place) -> list[str]:
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
-@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
+@pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
 def test_undo_needs_no_journal(place: Place, tool: str, newline: str) -> None:
     file = _write(place, tool)
     before = {**texts_of(place), file: _FILES[tool][1].replace("\n", newline).encode()}

@@ -13,13 +13,13 @@ from unittest.mock import patch
 
 import pytest
 
-from factorywager.addons.integrations import registry
 from factorywager.addons.integrations.helpers.failures import VERIFICATION_REASON, read_recent_failures
 from factorywager.addons.integrations.setup.integrations import IntegrationOutcome, Integrations
 from factorywager.addons.integrations.setup.verification import LoginVerifier
 from factorywager.errors import LockedError, PlatformError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
+from factorywager.model.credential_request import INTEGRATION_TOOLS
 from factorywager.model.settings import REASON
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
@@ -110,11 +110,11 @@ def _asked(place: Place, *words: str) -> list[dict[str, object]]:
 
 
 def test_every_tool_is_here() -> None:
-    assert TOOLS.keys() == set(registry.INTEGRATION_TOOLS)
+    assert TOOLS.keys() == set(INTEGRATION_TOOLS)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
+@pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
 def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
     words = _with_login(place, tool)
     before = _everything(place)
@@ -127,7 +127,7 @@ def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("tool", registry.INTEGRATION_TOOLS)
+@pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
 def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: Place) -> None:
     """Our programs are broken here: they end with an error of their own."""
     words = _with_login(place, tool)

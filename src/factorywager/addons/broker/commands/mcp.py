@@ -26,7 +26,7 @@ class Options(ReadingOptions):
 
 
 def run(session: Session, options: Options) -> Result[None]:
-    from ..agent_variables import read_agent_environment, restore_variables
+    from ....running.agent_variables import read_agent_environment, restore_variables
     from .mcp_server import build_server
 
     if options.json:

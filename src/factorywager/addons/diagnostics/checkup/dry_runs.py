@@ -30,10 +30,10 @@ from ....operations import Operations
 from ....project import value_files
 from ....stores.memory import MemoryStore
 from ....system.files.exchange import read_if_exists
-from ....system.processes import Command, RunProcess, find_program
+from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ...integrations import registry
 from ...integrations.setup import npm
-from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, require_in_path, tool_paths
+from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, tool_paths
 from .findings import Exposure, shorten_path
 from .locations import CredentialFile, list_locations
 from .reading import examine_file

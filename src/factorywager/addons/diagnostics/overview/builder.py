@@ -16,6 +16,7 @@ from ....model.settings import FORWARDED, Settings
 from ....model.shell import quote_argument
 from ....operations import Operations
 from ....project.location import get_current_directory
+from ....records.last_backup import latest
 from ....stores.provider import is_user_store
 from ...backup import local_backups
 from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
@@ -122,7 +123,7 @@ class OverviewBuilder:
         if not everywhere:
             own = [info for service in services for info in every if info.service == service]
         elsewhere = Counter(info.service for info in every if info.service not in services)
-        saved = local_backups.latest(store)
+        saved = latest(store)
         unsaved = [info for info in every if saved is None or (info.modified is not None and info.modified > saved)]
         self._add(
             store=store,
@@ -255,7 +256,7 @@ class OverviewBuilder:
         resolver = self._find_resolver() if self.subject.in_project else None
         if resolver is None or not (resolver.manifest.dotenvs or resolver.manifest.members):
             return
-        from .dotenv_warnings import find_dotenv_warnings
+        from ....migration.importing.dotenv_warnings import find_dotenv_warnings
 
         try:
             self._add(warnings=(yield from find_dotenv_warnings(resolver)))
@@ -278,8 +279,8 @@ class OverviewBuilder:
         """Search the paths that the user has named, and add what stands there."""
         if not self.subject.paths:
             return
-        from ....project.scanned_values import add_projects, find_projects
         from ...scan.document import finding_document
+        from ...scan.project_values import add_projects, find_projects
         from ...scan.scan import Scope, scan
 
         def add_others(scope: Scope, found: OtherValues) -> Flow[None]:

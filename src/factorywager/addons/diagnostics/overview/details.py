@@ -42,7 +42,7 @@ def read_entry_details(
         resolver: of this directory's project; raises `NotFoundError` outside of one.
         variable: the project's, if it has one for the entry.
     """
-    from ....migration.file_references import find_file_references
+    from ....project.migrated.file_references import find_file_references
 
     versions: Sequence[Version] = ()
     with suppress(FactoryWagerError):  # the store keeps none

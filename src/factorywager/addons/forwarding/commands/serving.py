@@ -14,10 +14,11 @@ from ....cli.session import Session
 from ....errors import ArgumentValueError, NotFoundError, PlatformError
 from ....model import Ref
 from ....model.ref import HELPERS
+from ....operations.tool_credentials import find_login
 from ....project.dotenv.delivery import make_name_filter
 from ....project.inventory import Inventory
 from ....system.launch import NotStartedError
-from ..collect import add_entry, add_variables, choose_variables, find_login, hold_back, list_stored, select_folders
+from ..collect import add_entry, add_variables, choose_variables, hold_back, list_stored, select_folders
 from ..responder import Responder
 from ..snapshot import ForwardedSecrets
 

@@ -17,10 +17,10 @@ from ....cli.results import Result
 from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import Secret
+from ....model.credential_request import HELPER_TOOLS, CredentialRequest, ToolReply, require_single_line
 from ....model.ref import HELPERS
 from ....model.settings import FORWARDED, has_broker_address
 from .. import registry
-from ..helpers.request import CredentialRequest, ToolReply, require_single_line
 
 if TYPE_CHECKING:
     from ....operations import Operations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Options(CommonOptions):
-    tool: str = argument("TOOL", f"the calling tool: {', '.join(registry.HELPER_TOOLS)}", choices=registry.HELPER_TOOLS)
+    tool: str = argument("TOOL", f"the calling tool: {', '.join(HELPER_TOOLS)}", choices=HELPER_TOOLS)
     words: tuple[str, ...] = remaining("WORD", "arguments added by the tool (get, store, …), or the name of the secret")
     cargo_plugin: bool = flag("--cargo-plugin", help="ignored; cargo passes this option")
 

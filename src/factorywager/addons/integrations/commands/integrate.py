@@ -22,12 +22,13 @@ from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
+from ....model.credential_request import INTEGRATION_TOOLS
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
 from ....model.suggestions import suggest_name
 from ....stores.forwarded.own_store import find_own_store
 from ....system.repositories import find_worktree_root
-from ..registry import AGENTS, INTEGRATION_TOOLS
+from ..registry import AGENTS
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ....errors import FactoryWagerError
-from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _UNKNOWN: Final = 2  # ansible's status for "there is no such label here" (lib/ansible/parsing/vault)
 _FAILED: Final = 1

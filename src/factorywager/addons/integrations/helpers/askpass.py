@@ -12,8 +12,14 @@ from typing import Final
 from urllib.parse import unquote
 
 from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
+from ....model.credential_request import (
+    CredentialRequest,
+    FoundCredential,
+    ToolReply,
+    list_url_prefixes,
+    require_single_line,
+)
 from .git import is_token
-from .request import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
 
 # A user's name may be an address.  Git writes it percent-encoded, and from 2.48 on the path, too.
 _URL: Final = r"'(?P<scheme>[a-z][a-z0-9+.-]*://)(?:(?P<user>[^/']*)@)?(?P<place>[^']+)'"

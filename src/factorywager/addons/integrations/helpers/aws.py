@@ -9,8 +9,8 @@ import json
 from collections.abc import Mapping, Sequence
 
 from ....errors import AuthenticationError, CorruptError, FactoryWagerError
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
 from ....stores.aws.stored_key import HINT, parse_credential_fields
-from .request import CredentialRequest, FoundCredential, ToolReply
 
 
 def reads(words: Sequence[str]) -> bool:

@@ -11,7 +11,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ....errors import ArgumentValueError, FactoryWagerError
-from .request import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
+from ....model.credential_request import (
+    CredentialRequest,
+    FoundCredential,
+    ToolReply,
+    list_url_prefixes,
+    require_single_line,
+)
 
 
 def reads(words: Sequence[str]) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import Secret
-from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 GREETING: Final = b'{"v":[1]}\n'
 

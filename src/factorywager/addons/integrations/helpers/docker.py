@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import Secret
-from .request import CredentialRequest, FoundCredential, ToolReply
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
 
 # docker-credential-helpers, credentials/error.go
 _NOT_FOUND: Final = "credentials not found in native keychain"

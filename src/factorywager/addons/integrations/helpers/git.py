@@ -12,8 +12,14 @@ from typing import Final
 
 from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
 from ....model import Secret
+from ....model.credential_request import (
+    CredentialRequest,
+    FoundCredential,
+    ToolReply,
+    list_url_prefixes,
+    require_single_line,
+)
 from ....model.named_tuple import NamedTuple
-from .request import CredentialRequest, FoundCredential, ToolReply, list_url_prefixes, require_single_line
 
 # The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
 _TOKEN_USER: Final = "x-access-token"  # noqa: S105

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ....errors import ArgumentValueError, FactoryWagerError
-from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _SAML: Final = "urn:ietf:params:oauth:token-type:saml2"
 _JWT: Final = "urn:ietf:params:oauth:token-type:jwt"

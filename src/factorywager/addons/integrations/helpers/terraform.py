@@ -8,7 +8,7 @@ from typing import Any
 
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import Secret
-from .request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 
 def reads(words: Sequence[str]) -> bool:

@@ -14,10 +14,9 @@ from ....errors import ArgumentValueError, ConflictError, CorruptError, Platform
 from ....flow import Deadline, Flow
 from ....formats.json_editing import delete_value, load_json, set_value
 from ....formats.json_text import blank_comments
-from ....system.processes import Command, ProcessResult, RunProcess
+from ....system.processes import Command, ProcessResult, RunProcess, require_in_path
 from . import codex
 from .change import Exists, LoginCall, ToolChange, ToolLogin, parse_json_object, setting_conflict_error
-from .files import require_in_path
 from .logins import StoredLogins
 
 _NAME: Final = "factorywager"

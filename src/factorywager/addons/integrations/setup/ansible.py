@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ....flow import Flow
-from ..helpers.request import entry_name
+from ....model.credential_request import entry_name
 from .change import (
     Exists,
     LoginCall,

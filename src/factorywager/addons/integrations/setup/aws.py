@@ -9,8 +9,8 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
+from ....model.credential_request import entry_name
 from ..helpers import aws as helper
-from ..helpers.request import entry_name
 from .change import (
     Exists,
     LoginCall,

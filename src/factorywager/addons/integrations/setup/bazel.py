@@ -9,7 +9,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ..helpers.request import entry_name
+from ....model.credential_request import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block
 from .logins import StoredLogins
 from .windows import use_slashes

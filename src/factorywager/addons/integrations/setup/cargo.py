@@ -14,7 +14,7 @@ from typing import Any, Final
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
 from ....formats.toml_editing import write_string
-from ..helpers.request import entry_name
+from ....model.credential_request import entry_name
 from .change import (
     Exists,
     LoginCall,

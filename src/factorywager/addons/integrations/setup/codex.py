@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from ....errors import CorruptError
 from ....formats.toml_text import TomlWalk
-from ..agent_variables import FORWARDED_VARIABLES
+from ....model.agent_variables import FORWARDED_VARIABLES
 from .change import ToolChange, setting_conflict_error
 
 TOOL_TIMEOUT: Final = 3660  # seconds; a minute more than the longest `timeout` that the server's tools accept

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from ....errors import ConflictError, CorruptError
 from ....flow import Flow
+from ....model.credential_request import CredentialRequest, entry_name, parse_entry_name
 from ..helpers import docker as docker_helper
-from ..helpers.request import CredentialRequest, entry_name, parse_entry_name
 from .change import (
     Exists,
     LoginCall,

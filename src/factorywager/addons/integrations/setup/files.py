@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ....errors import ConflictError, PlatformError, UnavailableError
+from ....errors import ConflictError, UnavailableError
 from ....flow import Flow
 from ....model.home import user_home
 from ....system.files.descriptor import FileErrors
@@ -14,7 +14,6 @@ from ....system.files.exchange import FileDraft, read_if_exists
 from ....system.files.private import make_public_directory, remove
 from ....system.files.reading import FileKind
 from ....system.files.writing import check_can_write
-from ....system.processes import find_program
 from .. import registry
 from .change import ToolChange, is_executable
 from .difference import format_diff
@@ -111,23 +110,6 @@ def write_change(change: ChangedFile) -> None:
     else:
         draft.write(after)
         draft.swap(before)
-
-
-def require_in_path(program: str, environment: Mapping[str, str]) -> str:
-    """The path of one of our programs, as other programs find it.
-
-    Raises:
-        PlatformError: they would not.
-    """
-    try:
-        return find_program(program, environment)
-    except PlatformError:
-        from ....model.installation import format_global_install_hint
-
-        raise PlatformError(
-            f"{program} is not in PATH, so other tools cannot start it",
-            hint=f"{format_global_install_hint()}; then try again",
-        ) from None
 
 
 def tool_paths(tool: str, environment: Mapping[str, str] = os.environ, root: str | None = None) -> list[str]:

@@ -12,8 +12,8 @@ from urllib.parse import quote, unquote
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
+from ....model.credential_request import entry_name, parse_entry_name
 from ..helpers.git import normalize_account
-from ..helpers.request import entry_name, parse_entry_name
 from . import git_helpers
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, drop_lines, setting_conflict_error
 from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config

@@ -13,7 +13,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Flow
-from ..helpers.request import entry_name
+from ....model.credential_request import entry_name
 from .change import (
     Exists,
     LoginCall,

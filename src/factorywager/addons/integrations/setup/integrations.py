@@ -30,6 +30,7 @@ from ....records.reader import JournalReader
 from ....records.writer import JournalWriter
 from ....stores.abilities import KeepsVersions, Lasting
 from ....stores.provider import is_native
+from ....system.processes import require_in_path
 from .. import registry
 from ..passwords import Passwords
 from .change import LoginCall, ToolLogin
@@ -41,7 +42,6 @@ from .files import (
     make_draft,
     plan_change,
     read_text,
-    require_in_path,
     tool_paths,
     write_change,
 )

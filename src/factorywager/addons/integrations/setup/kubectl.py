@@ -15,8 +15,8 @@ from typing import Final
 from ....errors import CorruptError, NotFoundError
 from ....flow import Flow
 from ....model import Secret
+from ....model.credential_request import CredentialRequest, FoundCredential, entry_name
 from ..helpers import kubectl as helper
-from ..helpers.request import CredentialRequest, FoundCredential, entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
 from .logins import StoredLogins
 

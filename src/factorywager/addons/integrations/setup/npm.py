@@ -10,17 +10,17 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from ....flow import Flow
 from ....model import Ref
-from ....model.home import config_directory
+from ....model.credential_request import entry_name, parse_entry_name
 from ....model.ref import HELPERS
 from ....model.reference import SCHEME, format_reference
+from ....running.npm_files import LEGACY_REFERENCE, LOGIN_LINE, list_missing_variables, list_npm_files
 from ....system.processes import python_argv
-from ..helpers.request import entry_name, parse_entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
+from .change import LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
@@ -28,21 +28,9 @@ SETTING: Final = re.compile(rf"^//\S+={SCHEME}|^[^;#\n]*\$\{{{SCHEME}", re.MULTI
 
 DEFAULT_REGISTRY: Final = "registry.npmjs.org"
 
-_LINE: Final = re.compile(
-    r"^([ \t]*//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE
-)
-# What earlier versions wrote in the place of the value: a variable that is named like the reference.
-_LEGACY_REFERENCE: Final = re.compile(rf"\$\{{({SCHEME}[^${{}}?]+)\?\}}")
 _PRINTENV: Final = "import os, sys; sys.stdout.buffer.write(os.fsencode(os.environ[sys.argv[1]]))"
 
-
-def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
-    """The list of logins, and the user's file."""
-    named = environment.get("NPM_CONFIG_USERCONFIG") or environment.get("npm_config_userconfig")
-    own = config_directory(environment) or f"{home}/.config/factorywager"
-    if environment.get("APPDATA"):  # on Windows too, npm prefers HOME (@npmcli/config, loadHome)
-        home = environment.get("HOME") or home
-    return (f"{own}/npmrc", named or f"{home}/.npmrc")
+paths = list_npm_files
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
@@ -59,7 +47,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             return found[0]
         if "${" not in value:
             values[_entry(place, key)] = parse_npmrc_value(value)
-        elif not _LEGACY_REFERENCE.fullmatch(value):
+        elif not LEGACY_REFERENCE.fullmatch(value):
             if chosen:
                 raise setting_conflict_error(
                     paths[1], f"the credentials for {place} already come from an environment variable"
@@ -69,7 +57,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         return f"; `fw run` has //{place}/:{key}"
 
     if text is not None:
-        text = _LINE.sub(moved, text)
+        text = LOGIN_LINE.sub(moved, text)
     known = {*list_moved_registries(listed or ""), *(place for place, _ in there)}
     missing = [place for place in chosen or ([] if known else [DEFAULT_REGISTRY]) if place not in known]
     for place, key in [*there, *((place, "_authToken") for place in missing)]:
@@ -93,9 +81,9 @@ def restore_tokens(
     from ....formats.npmrc import quote_npmrc_value as quote
 
     listed, text = (each or "" for each in texts)
-    ours = [each for each in _LINE.finditer(listed) if each[4].startswith(SCHEME)]
-    ours += [each for each in _LINE.finditer(text) if _LEGACY_REFERENCE.fullmatch(each[4])]
-    own = {each.group(2, 3) for each in _LINE.finditer(text) if not _LEGACY_REFERENCE.fullmatch(each[4])}
+    ours = [each for each in LOGIN_LINE.finditer(listed) if each[4].startswith(SCHEME)]
+    ours += [each for each in LOGIN_LINE.finditer(text) if LEGACY_REFERENCE.fullmatch(each[4])]
+    own = {each.group(2, 3) for each in LOGIN_LINE.finditer(text) if not LEGACY_REFERENCE.fullmatch(each[4])}
     for found in ours:
         place, key = found.group(2, 3)
         if not is_chosen(place, _entry(place, key)):
@@ -131,18 +119,7 @@ def normalize_registry(place: str) -> str:
 
 def list_moved_registries(listed: str) -> list[str]:
     """The registries whose logins `run` has."""
-    return [place for _, place, _, value, _ in _LINE.findall(listed) if value.startswith(SCHEME)]
-
-
-def list_missing_variables(listed: str, text: str) -> Mapping[str, str]:
-    """The settings that npm lacks, as variables with references; a login that is in the user's file again counts."""
-    own = {(place, key) for _, place, key, _, _ in _LINE.findall(text)}
-    kept = {
-        f"npm_config_//{place}/:{key}": value
-        for _, place, key, value, _ in _LINE.findall(listed)
-        if value.startswith(SCHEME) and (place, key) not in own
-    }
-    return {**{name: name for name in _LEGACY_REFERENCE.findall(text)}, **kept}
+    return [place for _, place, _, value, _ in LOGIN_LINE.findall(listed) if value.startswith(SCHEME)]
 
 
 def _entry(place: str, key: str) -> str:

@@ -14,7 +14,7 @@ from typing import Final
 from ....errors import ArgumentValueError
 from ....flow import Flow
 from ....formats.npmrc import parse_npmrc_value, quote_npmrc_value
-from ..helpers.request import entry_name, parse_entry_name
+from ....model.credential_request import entry_name, parse_entry_name
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins

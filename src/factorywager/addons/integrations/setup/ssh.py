@@ -13,9 +13,9 @@ from typing import Final
 
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Flow
+from ....model.credential_request import entry_name
 from ..helpers import ssh_agent
 from ..helpers.askpass import normalize_key_path
-from ..helpers.request import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output
 from .logins import StoredLogins
 from .windows import is_windows_path, shorten_directory, use_slashes

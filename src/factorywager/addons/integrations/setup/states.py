@@ -9,8 +9,10 @@ from typing import Final, NamedTuple
 
 from ....errors import FactoryWagerError, PlatformError
 from ....flow import Flow
+from ....model.credential_request import INTEGRATION_TOOLS
+from ....system.processes import require_in_path
 from .. import registry
-from .files import find_setting, plan_change, read_text, require_in_path, tool_paths
+from .files import find_setting, plan_change, read_text, tool_paths
 from .git_config import read_config
 from .git_helpers import find_overrides
 
@@ -37,7 +39,7 @@ def list_integration_states(
         root: the directory of the project whose agents are meant, too.
     """
     found = []
-    for tool in registry.INTEGRATION_TOOLS if root is None else (*registry.INTEGRATION_TOOLS, *registry.AGENTS):
+    for tool in INTEGRATION_TOOLS if root is None else (*INTEGRATION_TOOLS, *registry.AGENTS):
         paths = tool_paths(tool, environment, root if tool in registry.AGENTS else None)
         path = find_setting(tool, paths, [*map(read_text, paths)])
         try:

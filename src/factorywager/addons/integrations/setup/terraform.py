@@ -14,8 +14,8 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
+from ....model.credential_request import entry_name
 from ....system.files.exchange import read_if_exists
-from ..helpers.request import entry_name
 from .change import (
     Exists,
     LoginCall,

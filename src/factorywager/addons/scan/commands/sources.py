@@ -6,13 +6,13 @@ from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
 from ....model.settings import FORWARDED
+from ....project.exclusions import FWIGNORE, GITIGNORE
 from ....project.location import get_current_directory
-from ....project.scanned_values import add_projects, find_projects
 from ....stores.forwarded.own_store import find_own_store
 from ....stores.registry import list_other_local_stores
 from ....system.repositories import find_worktree_root
-from ..exclusions import FWIGNORE, GITIGNORE
 from ..other_values import OtherStore
+from ..project_values import add_projects, find_projects
 
 if TYPE_CHECKING:
     from ....cli.session import Session

@@ -7,8 +7,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....addons.diagnostics.overview.dotenv_warnings import find_dotenv_warnings
 from ....errors import ConflictError
+from ....migration.importing.dotenv_warnings import find_dotenv_warnings
 from ....project.dotenv.delivery import DeliveryRequest, DotenvDelivery
 
 if TYPE_CHECKING:

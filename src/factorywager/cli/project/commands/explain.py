@@ -76,7 +76,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
         outcome = found[options.name]
         others = _list_others(session, outcome)
         if manifest.dotenvs:
-            from ....addons.diagnostics.overview.dotenv_warnings import find_hiding_lines
+            from ....project.dotenv.hiding import find_hiding_lines
 
             for warning in session.run(find_hiding_lines(resolver, [options.name])):
                 session.output.warning(warning)

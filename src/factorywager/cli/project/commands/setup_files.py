@@ -6,10 +6,10 @@ import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ....addons.diagnostics.overview.dotenv_warnings import find_hiding_lines
 from ....flow import Deadline
 from ....migration.importing.cautions import join_names
 from ....migration.importing.linking import list_example_only, plan_blanks, plan_copies, plan_links
+from ....project.dotenv.hiding import find_hiding_lines
 from ....project.dotenv.values import is_sample, list_used_variables
 from ....project.folder_services import find_folder_service, plan_service_record
 from ....project.manifest.compiled import DEFAULT_PROFILE

@@ -8,10 +8,10 @@ from contextlib import suppress
 from glob import escape, glob
 from typing import TYPE_CHECKING, Final
 
-from ....addons.backup.local_backups import latest
 from ....errors import FactoryWagerError
 from ....model import Ref
 from ....project import requirement
+from ....records.last_backup import latest
 from ...project import current
 from ...secrets.labels import label_secret
 from ...secrets.naming import find_manifest

@@ -6,11 +6,11 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....addons.forwarding.collect import find_login
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import Ref
 from ....model.ref import describe_store, entry_name, is_reserved, is_variable
 from ....model.reference import holds_reference
+from ....operations.tool_credentials import find_login
 from ...project import current
 from ...secrets.labels import label_secret
 from ...secrets.naming import resolve_for_changing

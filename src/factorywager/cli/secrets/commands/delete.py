@@ -21,7 +21,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ....migration.reference_warnings import warn_of_referring_files
 from ....model import Ref
 from ....model.ref import describe_store
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
@@ -30,6 +29,7 @@ from ...results import Result
 from ...session import Session
 from ..labels import label_secret
 from ..naming import is_project_service, resolve_for_changing
+from ..reference_warnings import warn_of_referring_files
 
 if TYPE_CHECKING:
     from .documents import Deleted, DeletedService

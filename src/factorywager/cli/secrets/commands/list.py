@@ -32,8 +32,8 @@ from ..naming import find_manifest, find_variable, match_name, open_for_hints
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ....addons.rotation.status import RotationStatus
     from ....project.inventory import Inventory, ValueLocation
+    from ....project.rotation_status import RotationStatus
     from .documents import Listed
 
 _OWN_WRITER = "bun"  # Bun and this library write the same form; nothing distinguishes one's entries from the other's
@@ -228,7 +228,7 @@ def _read_rotation_statuses(session: Session, infos: list[Info]) -> Mapping[Ref,
         has_rotations = False
     if not infos or not (has_project or has_rotations):
         return {}
-    from ....addons.rotation.status import read_rotation_statuses
+    from ....project.rotation_status import read_rotation_statuses
     from ...project import current
 
     operations = session.operations.internally("rotations")

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....migration.reference_warnings import warn_of_referring_files
 from ....model.ref import describe_store
 from ...options import ConfirmedOptions, argument
 from ...output import escape_text
@@ -21,6 +20,7 @@ from ..declaration_rules import warn_if_required
 from ..labels import label_secret
 from ..naming import resolve_for_changing
 from ..purging import PURGE_LIMITATIONS, purge
+from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import warn_if_value_remains
 
 if TYPE_CHECKING:

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
-from ....migration.reference_warnings import warn_of_referring_files
 from ....model import Ref
 from ....model.ref import describe_store, entry_name, is_reserved, is_variable
 from ....model.reference import Reference, format_reference, is_reference, parse
@@ -36,6 +35,7 @@ from ..naming import (
     list_declarations,
     resolve_for_storing,
 )
+from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import create_reported_set, warn_if_unused
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ....addons.scan.gitignore import IgnoreRules
+from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
 from .code import LANGUAGES, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile

@@ -7,28 +7,28 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from typing import Final
 
-from .. import __version__
-from ..addons.scan.exclusions import ScanRules
-from ..addons.scan.files import list_virtual_devices
-from ..addons.scan.finding import Findings, UnsearchedPath
-from ..addons.scan.other_values import OtherStore, OtherValues, describe_failure
-from ..addons.scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
-from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.reference import SCHEME
-from ..model.settings import FORWARDED, Settings, is_behind_broker
-from ..operations import Operations
-from ..stores.team import storage as team_place
-from ..stores.team.file import STORE
-from ..system.files.descriptor import is_link
-from ..system.repositories import list_search_path
-from .inventory import Inventory, ValueLocation, take_inventory
-from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
-from .needs.usage import has_manifest
-from .project import Project, load_project
-from .resolver import Resolver
-from .trust import Trust
+from ... import __version__
+from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.reference import SCHEME
+from ...model.settings import FORWARDED, Settings, is_behind_broker
+from ...operations import Operations
+from ...project.exclusions import ScanRules
+from ...project.inventory import Inventory, ValueLocation, take_inventory
+from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
+from ...project.needs.usage import has_manifest
+from ...project.project import Project, load_project
+from ...project.resolver import Resolver
+from ...project.trust import Trust
+from ...stores.team import storage as team_place
+from ...stores.team.file import STORE
+from ...system.files.descriptor import is_link
+from ...system.repositories import list_search_path
+from .files import list_virtual_devices
+from .finding import Findings, UnsearchedPath
+from .other_values import OtherStore, OtherValues, describe_failure
+from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
 
 _SKIPPED_DIRECTORIES: Final = frozenset({".git", "node_modules", "site-packages"})
 _SKIP_REASONS: Final = {"command": FROM_COMMAND, "prompt": "is typed at each run", "lease": "is a lease"}

@@ -7,12 +7,12 @@ from collections.abc import Container, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ..errors import FactoryWagerError, UnavailableError
-from ..model.home import default_home
+from ...errors import FactoryWagerError, UnavailableError
+from ...model.home import default_home
 
 if TYPE_CHECKING:
-    from ..cli.session import Session
-    from ..model import Ref
+    from ...model import Ref
+    from ..session import Session
 
 
 def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
@@ -33,7 +33,7 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
     Args:
         besides: the files that are no others.
     """
-    from .file_references import find_file_references
+    from ...project.migrated.file_references import find_file_references
 
     for ref in refs:
         with suppress(FactoryWagerError):
@@ -48,14 +48,14 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
 
 
 def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> None:
-    from .file_references import find_file_references
+    from ...project.migrated.file_references import find_file_references
 
     try:
         found = session.run(find_file_references(session.operations, ref))
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
         session.output.warning(f"could not check whether any files refer to {ref}: {error}")
         return
-    from ..model.shell import quote_argument
+    from ...model.shell import quote_argument
 
     store = "" if session.options.store is None else f" --store {quote_argument(session.options.store)}"
     for file, run in found:
@@ -71,7 +71,7 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
 
 
 def _is_imported(session: Session, file: str) -> bool:
-    from ..cli.project import current
+    from ..project import current
 
     try:
         manifest = current.manifest(session)

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from contextlib import closing
 from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from ....migration.importing.cautions import list_reader_warnings
-from ....migration.importing.plaintext import list_plaintext_warnings
-from ....migration.importing.readers import RepositorySurvey
-from ....project.dotenv.defaults import list_setter_warnings
-from ....project.dotenv.hiding import describe_hiding_line
-from ....project.inventory import take_inventory
+from ...project.dotenv.defaults import list_setter_warnings
+from ...project.dotenv.hiding import find_hiding_lines
+from .cautions import list_reader_warnings
+from .plaintext import list_plaintext_warnings
+from .readers import RepositorySurvey
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ....project.resolver import Resolver
+    from ...flow import Flow
+    from ...project.resolver import Resolver
 
 
 def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[list[str]]:
@@ -40,13 +37,3 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
             if each is not resolver:
                 each.close()
     return list(dict.fromkeys(warnings))
-
-
-def find_hiding_lines(resolver: Resolver, names: Iterable[str]) -> Flow[list[str]]:
-    """A warning for each of these variables that has a stored value, which a line keeps from the program."""
-    warnings = {name: text for name in names if (text := describe_hiding_line(resolver, name))}
-    if not warnings:
-        return []
-    with closing((yield from take_inventory(resolver, warnings, everywhere=False))) as inventory:
-        stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
-    return [text for name, text in warnings.items() if name in stored]

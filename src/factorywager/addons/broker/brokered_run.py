@@ -6,33 +6,33 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ....cli.output import is_new_notice
-from ....errors import ArgumentValueError
-from ....model import Secret
-from ....model.settings import BROKER_ENV, has_broker_address
-from ....model.suggestions import suggest_name
-from ....project.location import get_current_directory
-from ....project.outcome import ValueOutcome, ValueStatus
-from ....running.commands.run_notes import is_started_at_terminal, warn_once
-from ....running.declared import DeclaredValues, match_declared, resolve_declared
-from ....running.environment import encode_name, looks_secret
-from ....running.inherited_secrets import replace_copies
-from ....running.served_files import find_unguarded_files
-from ....running.shared_servers import avoid_multiplexers
-from ..process import BrokerProcess
+from ...cli.output import is_new_notice
+from ...errors import ArgumentValueError
+from ...model import Secret
+from ...model.settings import BROKER_ENV, has_broker_address
+from ...model.suggestions import suggest_name
+from ...project.location import get_current_directory
+from ...project.outcome import ValueOutcome, ValueStatus
+from ...running.declared import DeclaredValues, match_declared, resolve_declared
+from ...running.environment import encode_name, looks_secret
+from ...running.inherited_secrets import replace_copies
+from ...running.run_notes import is_started_at_terminal, warn_once
+from ...running.served_files import find_unguarded_files
+from ...running.shared_servers import avoid_multiplexers
+from .process import BrokerProcess
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ....cli.session import Session
-    from ....flow import Flow
-    from ....project.dotenv.delivery import DeliveryRequest
-    from ....project.manifest.compiled import Declaration
-    from ....project.project import Project
-    from ....project.resolver import Resolver
-    from ....running.child_environment import ChildEnvironment
-    from ....running.commands.run import Options
-    from ....system.launch import Program
+    from ...cli.session import Session
+    from ...flow import Flow
+    from ...project.dotenv.delivery import DeliveryRequest
+    from ...project.manifest.compiled import Declaration
+    from ...project.project import Project
+    from ...project.resolver import Resolver
+    from ...running.child_environment import ChildEnvironment
+    from ...running.commands.run import Options
+    from ...system.launch import Program
 
 _NOT_STORED: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
@@ -62,12 +62,12 @@ class BrokeredRun:
         self._has_reported = False
         self._sandbox = None
         if options.contain:
-            from ...sandbox import Sandbox
+            from ..sandbox import Sandbox
 
             self._sandbox = Sandbox()
             self._sandbox.network.wait_for_trial()
         if sys.platform == "win32":
-            from ..thread import BrokerThread
+            from .thread import BrokerThread
 
             self._broker = BrokerThread(debug=session.settings.debug)
         else:
@@ -94,11 +94,11 @@ class BrokeredRun:
         declarations = project.manifest.declarations
         with_rules = [name for name in names if declarations[name].secret and declarations[name].requests]
         if with_rules or project.manifest.agents:
-            from ....project.trust import Trust
+            from ...project.trust import Trust
 
             Trust().require(project, "its broker rules are not in effect")
         elif sys.platform == "linux":
-            from ...sandbox.manifests import check_manifests
+            from ..sandbox.manifests import check_manifests
 
             check_manifests(project)
         if self._sandbox is not None:
@@ -157,11 +157,11 @@ class BrokeredRun:
             PlatformError: the broker cannot work.
             ArgumentValueError: a name of ``--give`` is not one of the variables.
         """
-        from ....system.database_tls.client_defaults import select_tls_variables
-        from ..database import parse_database_url
-        from ..database_url import rewrite_database_url
-        from ..environment import build_proxy_environment
-        from ..runtimes import configure_runtimes
+        from ...system.database_tls.client_defaults import select_tls_variables
+        from .database import parse_database_url
+        from .database_url import rewrite_database_url
+        from .environment import build_proxy_environment
+        from .runtimes import configure_runtimes
 
         prepared = self._replace_copies(prepared, parent)
         environment = dict(prepared.environment)
@@ -234,7 +234,7 @@ class BrokeredRun:
         self, environment: dict[bytes, bytes], prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
     ) -> None:
         """Let `fw` find this broker again below an agent that filters the environment."""
-        from ..agent_variables import pack_variables
+        from ...running.agent_variables import pack_variables
 
         assert self._project is not None
         declared = self._project.manifest.declarations
@@ -260,8 +260,8 @@ class BrokeredRun:
         """
         if self._sandbox is None:
             return program
-        from ....project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
-        from ..runtimes import DIRECTORY
+        from ...project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
+        from .runtimes import DIRECTORY
 
         paths = [self._ca_file, DIRECTORY, *map(os.fsdecode, files)]
         if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
@@ -335,7 +335,7 @@ class BrokeredRun:
 
 
 def _make_placeholder(declaration: Declaration, value: bytes | None) -> str:
-    from ..placeholder import make_placeholder
+    from .placeholder import make_placeholder
 
     declared_type = declaration.type
     issuer = declared_type.get("token") if isinstance(declared_type, dict) else None

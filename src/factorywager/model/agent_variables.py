@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...model.settings import BROKER_ENV, SETTINGS
+from .settings import BROKER_ENV, SETTINGS
 
 _SYSTEM: Final = """
 DBUS_SESSION_BUS_ADDRESS DISPLAY WAYLAND_DISPLAY XDG_RUNTIME_DIR XDG_CACHE_HOME XDG_CONFIG_HOME XDG_DATA_HOME

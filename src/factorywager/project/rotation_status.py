@@ -6,16 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...flow import Flow
-from ...model import Info, Ref
-from ...project.manifest.policy import DueDate, compute_due_date
-from ...records.reader import JournalReader
-from .record import JOURNAL_KIND, describe_state
+from ..addons.rotation.record import JOURNAL_KIND, describe_state
+from ..flow import Flow
+from ..model import Info, Ref
+from ..records.reader import JournalReader
+from .manifest.policy import DueDate, compute_due_date
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...project.manifest.compiled import Declaration
-    from ...project.resolver import Resolver
+    from ..operations import Operations
+    from .manifest.compiled import Declaration
+    from .resolver import Resolver
 
 
 class RotationStatus(NamedTuple):

@@ -5,14 +5,14 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Final
 
-from ..errors import FactoryWagerError
-from ..flow.blocking import run
-from ..system.supervision.child import start_background_thread
+from ...errors import FactoryWagerError
+from ...flow.blocking import run
+from ...system.supervision.child import start_background_thread
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..addons.leases.leases import LeaseManager
+    from .leases import LeaseManager
 
 _SHUTDOWN_TIMEOUT: Final = 10.0  # seconds for a renewal that is under way
 _RETRY_DELAY: Final = 5.0  # seconds, when there is no new lease yet

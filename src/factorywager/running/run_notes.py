@@ -5,17 +5,17 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...cli.output import is_new_notice
-from ...errors import FactoryWagerError
-from ...model.settings import has_broker_address
-from ...project.location import get_current_directory
-from ...system.files.reading import read_regular_file
+from ..cli.output import is_new_notice
+from ..errors import FactoryWagerError
+from ..model.settings import has_broker_address
+from ..project.location import get_current_directory
+from ..system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ...cli.output import Output
-    from ...project.project import Project
+    from ..cli.output import Output
+    from ..project.project import Project
 
 
 def warn_of_no_values(output: Output, project: Project | None) -> None:
@@ -107,8 +107,8 @@ def _has_literal_value(raw: bytes, lines: Collection[bytes], name: bytes, value:
 
 
 def _find_differing(raw: bytes, file: str, given: Mapping[bytes, bytes]) -> list[str]:
-    from ...formats.classification import is_value
-    from ...formats.dotenv import read_values
+    from ..formats.classification import is_value
+    from ..formats.dotenv import read_values
 
     try:
         values = read_values(raw, file, {})

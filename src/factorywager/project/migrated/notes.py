@@ -4,24 +4,20 @@ from __future__ import annotations
 
 import json
 import os
-import stat
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..model.stored_format import StoredFormat
-from ..project import value_files
-from ..project.manifest_file import ManifestChange
-from ..records.journal import Codec, Journal
-from ..records.reader import JournalKind, LegacyJournalKind
-from ..system.files.exchange import Permissions
-from ..system.files.reading import stat_file
-from . import drafts
-from .plan import FileTreatment, MigrationPlan
+from ...model.stored_format import StoredFormat
+from ...records.journal import Codec, Journal
+from ...records.reader import JournalKind, LegacyJournalKind
+from ...system.files.exchange import Permissions
+from ..manifest_file import ManifestChange
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..records.reader import JournalReader, LegacyRecords
-    from ..stores.vault.store import VaultStore
+    from ...flow import Flow
+    from ...records.reader import JournalReader, LegacyRecords
+    from ...stores.vault.store import VaultStore
 
 
 class EntryNote(NamedTuple):
@@ -135,58 +131,6 @@ MIGRATIONS: Final = JournalKind(
 )
 
 
-def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileNote]:
-    """A plan's files.
-
-    Args:
-        accesses: the files' permissions, by path.
-    """
-    sources = {id(step.source): step.source for step in plan.steps}
-    entries: dict[int, list[EntryNote]] = {each: [] for each in sources}
-    for step in plan.steps:
-        if step.moves:
-            expires = None if step.expires is None else step.expires.isoformat()
-            note = EntryNote(step.found.key, step.name, step.state, step.fingerprint, expires)
-            entries[id(step.source)].append(note)
-    after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}
-    fingerprints = plan.fingerprints
-    unknown_owner = Permissions(0o600)
-    return [
-        FileNote(
-            source.given,
-            source.path,
-            None if source.format is None else source.format.name,
-            plan.service,
-            plan.treatment,
-            fingerprints.of("file", source.raw),
-            fingerprints.of("file", after[source.path]) if source.path in after else None,
-            accesses[source.path].mode if source.path else None,
-            tuple(entries[each]),
-            owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
-            provider=plan.provider,
-        )
-        for each, source in sources.items()
-    ]
-
-
-def _get_owner(access: Permissions) -> tuple[int, int] | None:
-    return None if access.uid is None or access.gid is None else (access.uid, access.gid)
-
-
-def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
-    """The permissions of a plan's files, by path; looks at the files.
-
-    Raises:
-        ConflictError: a file that is to be changed cannot be.
-        NotFoundError, AccessDeniedError, PlatformError: a file cannot be examined.
-    """
-    for rewrite in plan.rewrites:
-        drafts.stat_for_rewrite(rewrite.path)
-    paths = {step.source.path for step in plan.steps if step.source.path is not None}
-    found = {path: stat_file(path, value_files.KIND.failures) for path in paths}
-    return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}
-
-
 def names_imply_folder(files: Sequence[FileNote]) -> bool:
     """Whether a migration's files were all named from the folder in which it was begun."""
     return all(file.path is not None and not os.path.isabs(file.given or "") for file in files)
@@ -283,3 +227,11 @@ def merged_name(number: int) -> str:
 def former_name(entry: str) -> str:
     """The name under which a journal keeps the value that an entry had before it was overwritten."""
     return f"former/{entry}"
+
+
+class FileTreatment(StrEnum):
+    """What happens to the migrated values in their files."""
+
+    KEEP = "keep"
+    BLANK = "blank"
+    REPLACE = "replace"

@@ -8,23 +8,23 @@ import sys
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ....errors import ArgumentValueError, FactoryWagerError, PlatformError
-from ....model.home import user_home
-from ....model.settings import is_behind_broker
-from ....project.location import may_have_project, resolve_start_directory
-from ....running.child_environment import ChildEnvironment
-from ....running.commands.run_notes import is_started_at_terminal
-from ....running.plan import CommandInput, RunPlan
-from ...broker.commands.run_broker import BrokeredRun
-from ...broker.process import BrokerProcess
+from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
+from ...model.home import user_home
+from ...model.settings import is_behind_broker
+from ...project.location import may_have_project, resolve_start_directory
+from ...running.child_environment import ChildEnvironment
+from ...running.plan import CommandInput, RunPlan
+from ...running.run_notes import is_started_at_terminal
+from ..broker.brokered_run import BrokeredRun
+from ..broker.process import BrokerProcess
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ....cli.session import Session
-    from ....flow import Flow
-    from ....running.commands.run import Options
-    from ....running.resources import RunResources
+    from ...cli.session import Session
+    from ...flow import Flow
+    from ...running.commands.run import Options
+    from ...running.resources import RunResources
 
 T = TypeVar("T")
 _INTERRUPTED: Final = 130  # Ctrl-C, as shells and bubblewrap report it
@@ -48,15 +48,15 @@ class SandboxedRun(BrokeredRun):
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         if PathFinder.find_spec("h11") is None:
-            from ....model.installation import format_extra_hint
+            from ...model.installation import format_extra_hint
 
             raise PlatformError("--sandbox requires the `broker` extra", hint=format_extra_hint("broker"))
         self._session, self._options = session, options
         sender, link = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
         with sender, link:
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=link)
-            from ...broker.network_sockets import MAX_DESCRIPTORS
-            from .. import Sandbox
+            from ..broker.network_sockets import MAX_DESCRIPTORS
+            from . import Sandbox
 
             try:
                 self._sandbox = Sandbox("--sandbox")
@@ -70,10 +70,10 @@ class SandboxedRun(BrokeredRun):
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
-        from ...broker.environment import build_proxy_environment
-        from ..installs.installation import find_install_target
-        from ..installs.registries import Registries, StoredLogins
-        from ..installs.sandbox import InstallSandbox
+        from ..broker.environment import build_proxy_environment
+        from .installs.installation import find_install_target
+        from .installs.registries import Registries, StoredLogins
+        from .installs.sandbox import InstallSandbox
 
         options, home = self._options, os.path.normpath(user_home() or "/")
         installation = find_install_target(
@@ -108,7 +108,7 @@ class SandboxedRun(BrokeredRun):
     def finish(self, status: int = 0) -> None:
         super().finish(status)
         if (code := os.waitstatus_to_exitcode(status)) > 0 and code != _INTERRUPTED:
-            from ..installs.differences import LIMITS_DOC
+            from .installs.differences import LIMITS_DOC
 
             self._session.output.note(f"the command failed in the sandbox; see {LIMITS_DOC}")
 
@@ -116,7 +116,7 @@ class SandboxedRun(BrokeredRun):
         """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""
         if not may_have_project(resolve_start_directory(None)):
             return ()
-        from ....cli.project.current import load_project
+        from ...cli.project.current import load_project
 
         try:
             project = load_project(self._session, self._session.settings.profiles)
@@ -124,7 +124,7 @@ class SandboxedRun(BrokeredRun):
             return ()
         if not (hosts := project.manifest.agents.get("hosts", ())):
             return ()
-        from ....project.trust import Trust
+        from ...project.trust import Trust
 
         return [*hosts] if Trust().is_allowed(project) else ()
 
@@ -174,7 +174,7 @@ class _RegistryCredentials:
         self._has_failed = False
 
     def read_reference(self, text: str) -> str | None:
-        from ....running.references import find_references, resolve_references
+        from ...running.references import find_references, resolve_references
 
         name = b"a registry's credentials"
         found = self._read(
@@ -185,9 +185,9 @@ class _RegistryCredentials:
         return os.fsdecode(found[name]) if found else None
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
-        from ....model.ref import HELPERS
-        from ...integrations.helpers.lookup import look_up
-        from ...integrations.helpers.request import CredentialRequest
+        from ...model.credential_request import CredentialRequest
+        from ...model.ref import HELPERS
+        from ..integrations.helpers.lookup import look_up
 
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
         found = self._read(lambda: look_up(self._session.operations, HELPERS, question))
@@ -199,12 +199,12 @@ class _RegistryCredentials:
         return found.user, password
 
     def read_password(self, service: str, user: str) -> str | None:
-        from ...integrations.passwords import Passwords
+        from ..integrations.passwords import Passwords
 
         return self._read(lambda: Passwords(self._session.operations).get(service, user))
 
     def _read(self, begin: Callable[[], Flow[T]]) -> T | None:
-        from ....errors import CanceledError, NotFoundError
+        from ...errors import CanceledError, NotFoundError
 
         if self._has_failed:
             return None

@@ -9,14 +9,14 @@ from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 
-from ..flow import Flow, Work
-from ..model import Ref
-from ..model.reference import SCHEME, format_reference
-from ..operations import Operations
-from ..project.dotenv.lines import index_lines, name_shadowed_entry
-from ..project.value_files import MAX_FILE_BYTES
-from ..records.reader import JournalReader
-from ..system.files.reading import read_regular_file
+from ...flow import Flow, Work
+from ...model import Ref
+from ...model.reference import SCHEME, format_reference
+from ...operations import Operations
+from ...records.reader import JournalReader
+from ...system.files.reading import read_regular_file
+from ..dotenv.lines import index_lines, name_shadowed_entry
+from ..value_files import MAX_FILE_BYTES
 from .notes import MIGRATIONS
 
 

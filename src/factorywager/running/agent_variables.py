@@ -16,8 +16,8 @@ import zlib
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ...errors import CorruptError
-from ...model.settings import BROKER_ENV, WITHHELD
+from ..errors import CorruptError
+from ..model.settings import BROKER_ENV, WITHHELD
 
 _MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
 
@@ -46,8 +46,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     Raises:
         CorruptError: `BROKER_ENV` was not set by `fw run --broker`.
     """
-    from ...system.bus.address import find_user_runtime
-    from ..integrations.agent_variables import FORWARDED_VARIABLES, is_store_variable
+    from ..model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+    from ..system.bus.address import find_user_runtime
 
     if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
         agent = {}  # agents keep HOME, so the caller has chosen a separate environment

@@ -10,18 +10,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..records.journal import Journal, Stage, encode_journal
-from ..records.reader import KEY, PREVIOUS_KEY, SERVICE
-from .notes import LEGACY_SERVICE, MIGRATIONS, EntryNote, FileNote
-from .plan import FileTreatment
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...records.journal import Journal, Stage, encode_journal
+from ...records.reader import KEY, PREVIOUS_KEY, SERVICE
+from .notes import LEGACY_SERVICE, MIGRATIONS, EntryNote, FileNote, FileTreatment
 
 if TYPE_CHECKING:
-    from ..model import Info
-    from ..stores.store import Terms
-    from ..stores.vault.entries import VaultEntries
-    from ..stores.vault.store import VaultStore
+    from ...model import Info
+    from ...stores.store import Terms
+    from ...stores.vault.entries import VaultEntries
+    from ...stores.vault.store import VaultStore
 
 _JOURNAL: Final = "journal/"
 _STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.UNDOING}

@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final, Literal, TypeAlias
 
-from ....errors import CorruptError
-from ....model import Secret
-from ....model.named_tuple import NamedTuple
+from ..errors import CorruptError
+from . import Secret
+from .named_tuple import NamedTuple
 
 RequestAction: TypeAlias = Literal["get", "store", "erase", "list"]
 
@@ -127,3 +127,11 @@ def require_single_line(value: bytes, reader: str) -> bytes:
                 hint="store a single-line value under this name",
             )
     return value
+
+
+INTEGRATION_TOOLS: Final = (
+    *("git", "docker", "aws", "kubectl", "cargo", "terraform", "ansible"),
+    *("npm", "pnpm", "pip", "uv", "ssh", "google", "bazel"),
+)
+# npm asks no program, pip and uv ask `factorywager-keyring`, and ssh asks `askpass`
+HELPER_TOOLS: Final = (*(tool for tool in INTEGRATION_TOOLS if tool not in ("npm", "pip", "uv", "ssh")), "askpass")

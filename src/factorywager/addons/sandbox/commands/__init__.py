@@ -1,1 +1,0 @@
-"""The part of `fw run` that starts a command in the sandbox."""

@@ -1,0 +1,174 @@
+"""Find and read the credentials of tools, such as ``git:https://github.com``, which a manifest may name too."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ..errors import AmbiguousError
+from ..flow import Flow
+from ..middleware import verbs
+from ..model import Ref, Secret
+from ..model.credential_request import HELPER_TOOLS, CredentialRequest, entry_name, parse_entry_name
+from ..model.named_tuple import NamedTuple
+from ..model.operation import Verb
+from ..model.ref import HELPERS
+from . import Operations
+
+if TYPE_CHECKING:
+    from ..model import Info
+    from ..stores.store import Store, Terms
+
+_SCHEME: Final[bytes] = b"fw://"  # of `model.reference`, which no other value needs
+
+
+class ToolEntry(NamedTuple):
+    name: str
+    place: str
+    user: str
+
+
+def read_password(operations: Operations, name: str) -> Flow[Secret | None]:
+    """The password of a tool's entry, by a name such as ``git:https://github.com``, without user and attributes.
+
+    ``None`` if there is no such entry, or no such tool.
+    """
+    tool = name.partition(":")[0]
+    read = parse_entry_name(tool, name) if tool in HELPER_TOOLS else None
+    if read is None:
+        return None
+    place, user = read
+    entries = yield from find_candidates(operations, HELPERS, CredentialRequest(tool, "get", (place,), user or None))
+    found = yield from read_first(operations, HELPERS, entries)
+    if found is None:
+        return None
+    _, value = found
+    try:
+        with value.bytes as view:
+            return Secret(bytes(view).partition(b"\n")[0])  # attributes stand below the password
+    finally:
+        value.wipe()
+
+
+def find_candidates(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[ToolEntry]]:
+    """The entries that may answer, the best first: the most exact place, there the user's own, then one for any user.
+
+    Where the user is not known, entries must be listed: those for any user first, then the one that was written last.
+    """
+    if question.cut:
+        return (yield from _find_by_prefix(operations, service, question))
+    if question.user is not None and not question.sole and not question.hidden:
+        users = dict.fromkeys((question.user, ""))
+        return [
+            ToolEntry(entry_name(question.tool, place, user), place, user)
+            for place in question.places
+            for user in users
+        ]
+    entries = yield from _find_entries(operations, service, question.tool, lambda place: place in question.places)
+    if question.hidden:
+        entries = [entry for entry in entries if entry.user in (question.user, "")]
+    return [entry for place in question.places for entry in entries if entry.place == place]
+
+
+def _find_by_prefix(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[ToolEntry]]:
+    """The only entry whose place begins as the question does.
+
+    Raises:
+        AmbiguousError: there are several.
+    """
+    begin = question.places[0].encode(errors="surrogateescape")  # the tool cuts between bytes
+    found = yield from _find_entries(operations, service, question.tool, lambda place: place.encode().startswith(begin))
+    if len(found) > 1:
+        raise operations.error(
+            AmbiguousError,
+            f"the prompt was truncated and matches {len(found)} secrets",
+            Ref(service, found[0].name),
+            hint="move one of the keys to a shorter path",
+        )
+    return found
+
+
+def _find_entries(
+    operations: Operations, service: str, tool: str, accepts_place: Callable[[str], bool]
+) -> Flow[list[ToolEntry]]:
+    """Return a tool's entries for the accepted places, ranked."""
+
+    def accepts(name: str) -> bool:
+        read = parse_entry_name(tool, name)
+        return read is not None and accepts_place(read[0])
+
+    def list_matching(store: Store, terms: Terms) -> Flow[list[Info]]:
+        infos: list[Info]
+        if hasattr(store, "list_matching"):
+            infos = yield from store.list_matching(service, accepts, terms)
+            return infos
+        infos = yield from verbs.entries.list_entries(store, terms, service)
+        return [info for info in infos if accepts(info.name)]
+
+    return rank_entries(tool, (yield from operations.administer(Verb.LIST, list_matching, service)))
+
+
+def rank_entries(tool: str, infos: list[Info]) -> list[ToolEntry]:
+    """Return a tool's entries: those for any user first, then the most recently written."""
+    infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
+    entries = []
+    for info in infos:
+        read = parse_entry_name(tool, info.name)
+        if read is not None:
+            entries.append(ToolEntry(info.name, *read))
+    entries.sort(key=lambda entry: entry.user != "")
+    return entries
+
+
+def read_first(
+    operations: Operations, service: str, entries: Sequence[ToolEntry]
+) -> Flow[tuple[ToolEntry, Secret] | None]:
+    """The first of these entries that is there, and its value; names that may not exist are read in one step."""
+    if len(entries) == 1:
+        value = yield from operations.get(Ref(service, entries[0].name))
+        return None if value is None else (entries[0], (yield from _resolve_reference(operations, value)))
+    if not entries:
+        return None
+    found = yield from operations.locked().get_readable(service, [entry.name for entry in entries])
+    try:
+        for entry in entries:
+            if entry.name in found.unreadable and found.unreadable[entry.name].is_protected:
+                return (yield from read_first(operations, service, [entry]))  # prompts only for the one that is used
+            if entry.name in found:
+                value = found[entry.name]  # raises the error of one that cannot be read
+                del found[entry.name]
+                return entry, (yield from _resolve_reference(operations, value))
+        return None
+    finally:
+        for value in found.values():
+            value.wipe()
+
+
+def _resolve_reference(operations: Operations, value: Secret) -> Flow[Secret]:
+    """The value that an entry stands for, which may be another one's, as for `get`."""
+    with value.bytes as view:
+        if view[: len(_SCHEME)] != _SCHEME:
+            return value
+    from .follow import follow
+
+    return (yield from follow(operations, value))
+
+
+def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
+    """Return the entry of a tool's credentials, such as ``git:https://github.com``; ``None`` for any other name.
+
+    Raises:
+        AmbiguousError: the name has no user, and several users have credentials for that place.
+    """
+    tool = name.partition(":")[0]
+    wanted = parse_entry_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
+    if wanted is None:
+        return None
+    place, user = wanted
+    stored = {info.name: parse_entry_name(tool, info.name) for info in (yield from operations.list(HELPERS))}
+    matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
+    if name in stored or not matches:
+        return Ref(HELPERS, name) if name in stored or tool != "npm" else None
+    if len(matches) > 1:
+        raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
+    return Ref(HELPERS, matches[0])

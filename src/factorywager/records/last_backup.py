@@ -1,0 +1,25 @@
+"""The time of a store's last backup on this computer."""
+
+from __future__ import annotations
+
+import os
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from ..errors import UnavailableError
+from ..model.home import records_home
+from .deletions import RECORDS_DIRECTORY
+
+_DAY: Final = timedelta(days=1)
+
+
+def latest(store: str) -> datetime | None:
+    """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it.
+
+    .. versionadded:: 1.4
+    """
+    try:
+        made = datetime.fromtimestamp(os.stat(records_home(RECORDS_DIRECTORY, store)).st_mtime, UTC)
+    except (OSError, UnavailableError):
+        return None
+    return None if made > datetime.now(UTC) + _DAY else made

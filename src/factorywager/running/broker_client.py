@@ -1,0 +1,81 @@
+"""Ask the surrounding broker for a placeholder in exchange for a tool's credentials.
+
+The value reaches the broker in a request to a host name that only the broker answers, with the session's password and
+certificate: every process of the run has both in its environment, while tools close the pipes and sockets that they
+inherit. This reveals no value: the broker answers only with placeholders, and another program that has taken over its
+port has no certificate.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from typing import Final
+
+from ..detection.login import strip_login
+from ..errors import AccessDeniedError, PlatformError
+from ..flow import Deadline, Flow
+from ..model.settings import BROKER
+from ..system.http_network import matches_no_proxy, parse_proxy_url
+
+BROKER_HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
+OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw run --broker`"
+# Where the images of Docker Hub are (distribution's reference/normalize.go, and `dockerRegistry` in containers/image)
+_HUB: Final = {"docker.io": "registry-1.docker.io", "index.docker.io": "registry-1.docker.io"}
+
+
+def request_placeholder(
+    name: str, value: bytes, place: str, deadline: Deadline, environment: Mapping[str, str] = os.environ
+) -> Flow[str]:
+    """The text that stands for a login in requests to a server.
+
+    Args:
+        name: of the entry; the same one has the same placeholder.
+        place: the URL or the host that the tool has named.
+        environment: the tool's.
+
+    Raises:
+        AccessDeniedError: the tool's requests to this place do not pass the broker.
+        StoreError: the broker did not answer.
+    """
+    from ..system.http import HttpClient, HttpRequest  # the broker needs none of it
+
+    server = parse_server(place)
+    host, _, port = server.partition(":")
+    address = environment[BROKER]
+    if environment.get("HTTPS_PROXY") != address:
+        raise AccessDeniedError(
+            "cannot use these credentials: HTTPS_PROXY no longer points to the broker",
+            hint="keep the HTTPS_PROXY value that `fw run --broker` sets",
+        )
+    if matches_no_proxy(host, int(port or 443), environment.get("no_proxy") or environment.get("NO_PROXY", "")):
+        raise AccessDeniedError(
+            f"cannot use these credentials: NO_PROXY makes requests to {host} bypass the broker",
+            hint=f"remove {host} from NO_PROXY, then restart `fw run --broker`",
+        )
+    client = HttpClient(authorities=environment.get("SSL_CERT_FILE"), proxy=parse_proxy_url(address, BROKER))
+    body = json.dumps({"name": name, "server": server, "value": value.decode("latin-1")}).encode()
+    try:
+        reply = yield HttpRequest(client, "POST", f"https://{BROKER_HOST}/", deadline, body=body)
+    finally:
+        client.close()
+    if reply.status != 200:
+        raise PlatformError("the broker rejected the credentials", hint=reply.body.decode(errors="replace").strip())
+    return str(reply.body, "ascii")
+
+
+def parse_server(place: str) -> str:
+    """``HOST[:PORT]`` of a place.
+
+    Raises:
+        AccessDeniedError: it names no server, or one that is reached without TLS.
+    """
+    scheme, mark, rest = place.removeprefix("sparse+").rpartition("://")
+    server = rest.partition("/")[0].rpartition("@")[2].lower()
+    if scheme not in ("", "https") or not (server if mark else "." in server):
+        raise AccessDeniedError(
+            f"the broker can only send credentials to HTTPS servers, not to {strip_login(place)}",
+            hint=OUTSIDE_BROKER_HINT,
+        )
+    return _HUB.get(server, server)
