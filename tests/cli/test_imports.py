@@ -214,7 +214,7 @@ KINDS = {
     ),
     "list": (
         ["list", "--service", SERVICE],
-        ENTRIES | SPANS | LABELS | {"cli.terminal", "cli.terminal.width"},
+        ENTRIES | SPANS | LABELS | {"system.terminal", "system.terminal.width"},
     ),
 }
 
@@ -367,8 +367,8 @@ def test_the_list_of_commands_imports_none_of_them(env: dict[str, str]) -> None:
         "cli.help",
         "cli.mistyped",
         "model.suggestions",
-        "cli.terminal",
-        "cli.terminal.width",
+        "system.terminal",
+        "system.terminal.width",
     }
     assert "difflib" not in imported  # compares names, for the error that there is no such command
     assert not {name for name in imported if ".commands." in name}

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from factorywager import Secret
 from factorywager.api.database import DatabaseCredentials
-from factorywager.cli.output import escape_text
 from factorywager.errors import ArgumentValueError
+from factorywager.model.ref import escape_text
 from factorywager.model.storable import require_storable
 
 _TEXT = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0"), min_size=1)

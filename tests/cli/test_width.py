@@ -12,7 +12,7 @@ import pytest
 from factorywager.cli.help import format_all_commands, format_family, format_overview, reflow
 from factorywager.cli.parser import build_parser
 from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load_command
-from factorywager.cli.terminal.width import display_width, layout_table, wrap_lines
+from factorywager.system.terminal.width import display_width, layout_table, wrap_lines
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..middleware.protection.prompter import UserPrompter, describe_request
 from ..system.age_plugin import AgePlugin
-from .protect.prompts import UserPrompter, describe_request
 
 if TYPE_CHECKING:
     from ..formats.age.plugins import PluginIdentity, PluginRecipient

@@ -7,11 +7,11 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import ArgumentValueError
+from ..system.terminal.width import terminal_width, wrap_lines
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
 from .registry import DEPRECATED_COMMANDS, FAMILIES, GROUPS, HIDDEN, NAMES, CommandModule, load_command
-from .terminal.width import terminal_width, wrap_lines
 
 _COLUMNS: Final = "   "  # separates two columns in a command's docstring
 

@@ -20,6 +20,7 @@ from ..errors import (
     StoreError,
     UnreadableWarning,
 )
+from ..model.ref import escape_text
 from ..model.settings import REASON, STORE
 
 STDOUT: Final = 1
@@ -84,7 +85,7 @@ def write(data: bytes | memoryview) -> None:
 def _write_some(left: memoryview) -> int:
     try:
         if sys.platform == "win32" and os.isatty(STDOUT):
-            from .terminal import windows_console
+            from ..system.terminal import windows_console
 
             if windows_console.is_console(STDOUT):
                 with windows_console.enable_escapes(STDOUT):
@@ -107,13 +108,6 @@ def make_write_error(error: OSError) -> StoreError:
     from ..system.files.descriptor import PLAIN
 
     return PLAIN.translate(error, "standard output", "write to")
-
-
-def escape_text(text: str) -> str:
-    """Escape the characters that could move a terminal's cursor or reverse its text."""
-    if text.isprintable():
-        return text
-    return "".join(c if c.isprintable() else c.encode("unicode_escape", "surrogatepass").decode() for c in text)
 
 
 class Output:
@@ -164,7 +158,7 @@ class Output:
             spare: heads of columns that a narrow terminal does not show, the least needed one first.
         """
         cells = [list(heads), *([escape_text(cell) for cell in row] for row in rows)]
-        from .terminal.width import layout_table, terminal_width
+        from ..system.terminal.width import layout_table, terminal_width
 
         for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, spare)):
             for line in lines:
@@ -221,7 +215,7 @@ class Output:
         if not _is_legacy_console(STDERR):
             write_stderr(f"\r\x1b[K{line}", end="")
             return
-        from .terminal.width import display_width
+        from ..system.terminal.width import display_width
 
         write_stderr(f"\r{' ' * self._progress_width}\r{line}", end="")
         self._progress_width = display_width(line)
@@ -263,7 +257,7 @@ def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
     """A line, broken at spaces so that it fits if the descriptor is a terminal; what follows is indented."""
     if not os.isatty(descriptor):
         return line
-    from .terminal.width import terminal_width, wrap_lines
+    from ..system.terminal.width import terminal_width, wrap_lines
 
     return "\n".join(wrap_lines(line, terminal_width(descriptor), indent))
 
@@ -284,7 +278,7 @@ def write_stderr(text: str, end: str = "\n") -> None:
 def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
     """A Windows console interprets escape sequences only on request."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from .terminal.windows_console import enable_escapes
+        from ..system.terminal.windows_console import enable_escapes
 
         return enable_escapes(descriptor)
     return nullcontext()
@@ -293,7 +287,7 @@ def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
 def _is_legacy_console(descriptor: int) -> bool:
     """Whether the descriptor is a Windows console that would print escape sequences as text."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from .terminal.windows_console import supports_escapes
+        from ..system.terminal.windows_console import supports_escapes
 
         return not supports_escapes(descriptor)
     return False

@@ -18,10 +18,9 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
-from ..model.ref import PROTECTION, VAULT, describe_store, is_reserved, validate_name
+from ..model.ref import PROTECTION, VAULT, describe_store, escape_text, is_reserved, validate_name
 from ..model.settings import SERVICE, Settings, is_behind_broker
 from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
-from .output import escape_text
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -37,8 +36,8 @@ if TYPE_CHECKING:
     from ..stores.store import Store
     from ..stores.vault.store import VaultStore
     from ..system.launch import Program
+    from ..system.terminal.prompts import Prompts
     from .output import Output
-    from .terminal.prompts import Prompts
 
 T = TypeVar("T")
 
@@ -320,7 +319,7 @@ class Session:
 
     def disable_prompts(self) -> None:
         """Show no prompt from now on: the terminal is another program's."""
-        from .terminal.prompts import Prompts
+        from ..system.terminal.prompts import Prompts
 
         self.interactive = self.operations.interactive = False
         self.prompts = Prompts(False)
@@ -397,7 +396,7 @@ class Session:
 
     @cached_property
     def prompts(self) -> Prompts:
-        from .terminal.prompts import Prompts
+        from ..system.terminal.prompts import Prompts
 
         return Prompts(self.interactive, is_disabled=self.settings.interactive is False)
 

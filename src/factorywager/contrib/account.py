@@ -116,7 +116,7 @@ class Account:
 
     def whoami(self) -> None:
         """Show who is logged in."""
-        from ..cli.output import escape_text
+        from ..model.ref import escape_text
 
         with exits():
             sys.stdout.write(f"{escape_text(self._identify(self.token()))}\n")

@@ -149,7 +149,7 @@ def _store(passwords: Passwords, service: str, user: str) -> int:
     from ..model.storable import require_storable
 
     if os.isatty(0):
-        from ..cli.terminal.prompts import Prompts
+        from ..system.terminal.prompts import Prompts
 
         secret = Prompts(True).secret(f"Password for {user!r} in {service!r}")
     else:

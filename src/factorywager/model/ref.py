@@ -170,3 +170,10 @@ def entry_name(variable: str) -> str:
     name = variable.lower().replace('"', "") or variable
     rest = name.lstrip("_")
     return name[: len(name) - len(rest)] + rest.replace("_", "-")
+
+
+def escape_text(text: str) -> str:
+    """Escape the characters that could move a terminal's cursor or reverse its text."""
+    if text.isprintable():
+        return text
+    return "".join(c if c.isprintable() else c.encode("unicode_escape", "surrogatepass").decode() for c in text)

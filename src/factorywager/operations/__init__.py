@@ -45,7 +45,7 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
 
 
 def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    from ..cli.protect.key_prompt import ask_for_key
+    from ..middleware.protection.key_prompt import ask_for_key
 
     return ask_for_key(record, refs)
 

@@ -15,10 +15,10 @@ import pytest
 from factorywager import __version__
 from factorywager.addons.scan import proof, sealing
 from factorywager.addons.scan.scan import Scope
-from factorywager.cli.output import escape_text
 from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, UnavailableError
 from factorywager.flow import blocking
+from factorywager.model.ref import escape_text
 from factorywager.operations import Operations
 from factorywager.records import signing
 from harness.command_line import CommandLine

@@ -13,10 +13,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from factorywager.cli.terminal import unix
 from factorywager.errors import CanceledError
 from factorywager.flow import Deadline
 from factorywager.model.ref import HELPERS
+from factorywager.system.terminal import unix
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.terminal import Terminal, at_terminal

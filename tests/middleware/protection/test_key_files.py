@@ -10,15 +10,15 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.protect import prompts
-from factorywager.cli.protect.prompts import UserPrompter
-from factorywager.cli.terminal.prompts import Prompts
 from factorywager.errors import ArgumentValueError, AuthenticationError, CanceledError, LockedError, UnavailableError
 from factorywager.formats.age.identities import read_identities
 from factorywager.formats.age.plugins import PluginIdentity
+from factorywager.middleware.protection import prompter as prompts
 from factorywager.middleware.protection.key_files import KeyFile, unwrap_with_key_file, wrap_to_key_file
+from factorywager.middleware.protection.prompter import UserPrompter
 from factorywager.model import Secret
 from factorywager.system import age_plugin
+from factorywager.system.terminal.prompts import Prompts
 from harness.age_keys import create_age_key, create_ssh_key, run_age
 from harness.mocks.age_plugin_mock import PIN, encode_bech32, generate_key, install_plugin
 from harness.parts import require

@@ -12,10 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.protect import pinentry, prompts
-from factorywager.cli.protect.pinentry import Pinentry, list_pinentries
-from factorywager.cli.protect.prompts import UserPrompter, describe_request
 from factorywager.errors import CanceledError, DeadlineError, LockedError
+from factorywager.middleware.protection import prompter as prompts
+from factorywager.middleware.protection.prompter import UserPrompter, describe_request
+from factorywager.system import pinentry
+from factorywager.system.pinentry import Pinentry, list_pinentries
 from factorywager.system.trusted_programs import find_installed, find_recorded
 from harness.parts import require
 from harness.process import PATIENCE, Process
@@ -24,7 +25,7 @@ from harness.terminal import Terminal
 ASK = """
 import sys
 from factorywager.errors import FactoryWagerError
-from factorywager.cli.protect.prompts import UserPrompter, describe_request
+from factorywager.middleware.protection.prompter import UserPrompter, describe_request
 try:
     with UserPrompter(describe_request(["STRIPE_KEY"], ["npm", "run", "dev"])) as person:
         print(person.ask_until_correct("Passphrase", lambda typed: "opened" if typed.reveal() == "right" else None))

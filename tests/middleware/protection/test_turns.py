@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.terminal.prompt_lock import lock_prompts
 from factorywager.errors import DeadlineError
 from factorywager.flow import Deadline
+from factorywager.system.terminal.prompt_lock import lock_prompts
 from harness.parts import require
 from harness.process import eventually
 from harness.terminal import Terminal
@@ -22,9 +22,9 @@ pytestmark = pytest.mark.long
 
 ASK = """
 import os, sys
-from factorywager.cli.terminal.prompts import Prompts
+from factorywager.system.terminal.prompts import Prompts
 from factorywager.errors import FactoryWagerError
-from factorywager.cli.protect.prompts import UserPrompter
+from factorywager.middleware.protection.prompter import UserPrompter
 from factorywager.system.files.lock import FileLock
 
 def note_waiting(lock, obtain=FileLock.obtain):

@@ -92,7 +92,7 @@ def test_the_secret_service_is_named_as_missing(wine: Wine) -> None:
 def test_without_a_console_nobody_is_asked(wine: Wine) -> None:
     done = wine.python(
         "-c",
-        "from factorywager.cli.terminal.prompts import Prompts\n"
+        "from factorywager.system.terminal.prompts import Prompts\n"
         "from factorywager.errors import InteractionNotAllowedError\n"
         "try: Prompts(False).secret('Value')\n"
         "except InteractionNotAllowedError: print('refused')",

@@ -105,7 +105,7 @@ def test_a_legacy_console_gets_no_escape_sequences(wine: Wine, tmp_path: Path) -
 
 def test_a_prompt_keeps_surrogate_pairs_and_restores_the_input_mode(wine: Wine, tmp_path: Path) -> None:
     script = """
-from factorywager.cli.terminal.windows import Console
+from factorywager.system.terminal.windows import Console
 from factorywager.errors import DeadlineError
 from factorywager.flow import Deadline
 console, before = Console(), windows_console._read_mode(0)

@@ -20,9 +20,9 @@ from textual.message import Message
 from textual.widgets import Input, Static
 from textual.worker import WorkerFailed
 
-from ...cli.output import escape_text
 from ...errors import FactoryWagerError
 from ...model import Ref
+from ...model.ref import escape_text
 from ..diagnostics.overview.details import EntryDetails
 from ..diagnostics.overview.overview import Overview
 from .actions import ACTIONS, ActionContext, list_forwarded_options

@@ -13,7 +13,7 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Input, Static
 
-from ...cli.output import escape_text
+from ...model.ref import escape_text
 from .lists import TONE_STYLES
 from .navigation import Pane
 from .rows import Tone

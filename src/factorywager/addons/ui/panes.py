@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ...cli.output import escape_text
 from ...cli.times import format_age, format_local
 from ...model import Ref
-from ...model.ref import describe_store
+from ...model.ref import describe_store, escape_text
 from ..diagnostics.overview.details import EntryDetails
 from ..diagnostics.overview.overview import Overview
 from ..diagnostics.overview.summary import describe_outcome, format_secret_count, list_unchecked

@@ -11,12 +11,12 @@ from typing import Final, NamedTuple, TypeAlias
 
 from rich.cells import chop_cells
 
-from ...cli.output import escape_text
-from ...cli.terminal.width import display_width as width_of
-from ...cli.terminal.width import wrap_lines
 from ...cli.times import format_age
 from ...model import Info, Ref
+from ...model.ref import escape_text
 from ...model.suggestions import fold_text
+from ...system.terminal.width import display_width as width_of
+from ...system.terminal.width import wrap_lines
 from ..diagnostics.attention import AttentionItem, AttentionReason
 from ..diagnostics.overview.overview import Overview
 from .actions import split_fix

@@ -13,8 +13,8 @@ from textual.strip import Strip
 from textual.timer import Timer
 from textual.widget import Widget
 
-from ...cli.output import escape_text
-from ...cli.terminal.width import display_width as width_of
+from ...model.ref import escape_text
+from ...system.terminal.width import display_width as width_of
 
 if TYPE_CHECKING:
     from ...model import Secret

@@ -36,8 +36,8 @@ from .caller import ClientProcess, adopt_client_context  # noqa: E402
 
 if TYPE_CHECKING:
     from ...model import Ref
+    from ...system.terminal.prompts import Prompts
     from ..options import CommonOptions
-    from ..terminal.prompts import Prompts
 
 ANSWERED: Final = "answered"
 REJECTED: Final = "refused"

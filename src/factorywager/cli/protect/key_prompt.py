@@ -3,22 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from ...errors import AuthenticationError, InteractionNotAllowedError, LockedError, StoreError, UnavailableError
-from ...formats.age.keys import Passphrase, PrivateKey
-from ...middleware.protection.keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, UnlockOption
-from ...stores.vault.passphrase_file import reveal_forms
+from ...formats.age.keys import PrivateKey
+from ...middleware.protection.key_prompt import prompt_for_key
+from ...middleware.protection.keys import KeyRecord
+from ...middleware.protection.prompter import describe_request
 from ..secrets.labels import label_secret
-from .prompts import UserPrompter, describe_request
 
 if TYPE_CHECKING:
-    from ...model import Ref, Secret
+    from ...model import Ref
     from ..session import Session
-
-_RECOVER: Final = "if it is lost, run `fw protect --rekey` and enter the words of your recovery sheet"
 
 
 def unlock_key(session: Session, program: Sequence[str] | None, record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
@@ -33,45 +28,4 @@ def unlock_key(session: Session, program: Sequence[str] | None, record: KeyRecor
     # Redirected streams do not rule out a prompt, as they do for `session.interactive`; only `disable_prompts` does.
     settings = session.settings
     allowed = session.interactive or (settings.interactive is None and not settings.may_prompt)
-    return _prompt_for_key(record, purpose, allowed=allowed)
-
-
-def ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    """`unlock_key` for the library, which has checked that it may prompt."""
-    return _prompt_for_key(record, describe_request([str(ref) for ref in refs]), allowed=True)
-
-
-def _prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> PrivateKey:
-    try:
-        with UserPrompter(purpose, allowed=allowed, pinentry=record.pinentry) as person:
-            return _try_unlock_options(person, record)
-    except LockedError as error:
-        raise InteractionNotAllowedError(error.message, hint=f"{error.message}; {error.hint}") from None
-    except (AuthenticationError, UnavailableError) as error:
-        error.hint = f"{error.hint}; {_RECOVER}"
-        raise
-
-
-def _try_unlock_options(person: UserPrompter, record: KeyRecord) -> PrivateKey:
-    ways = [way for kind in (PLUGIN, IDENTITY, PASSPHRASE) for way in record.ways if way.kind == kind]
-    failure: StoreError = UnavailableError.for_now("this version cannot unlock the key", hint="upgrade FactoryWager")
-    for number, way in enumerate(ways):
-        if number and not isinstance(failure, LockedError):
-            following = "Use your passphrase instead" if way.kind == PASSPHRASE else "Trying the next key"
-            person.show_message(f"{failure.message.rstrip('.')}. {following}.")
-        try:
-            if way.kind == PASSPHRASE:
-                return person.ask_until_correct("Passphrase", partial(_try_passphrase, record, way))
-            from ...middleware.protection.key_files import KeyFile, unwrap_with_key_file
-
-            file = KeyFile(way.details.get("path", ""), way.details.get("plugin", ""), way.file)
-            return record.check_key(unwrap_with_key_file(file, person))
-        except (AuthenticationError, LockedError, UnavailableError) as error:
-            failure = error
-    raise failure
-
-
-def _try_passphrase(record: KeyRecord, way: UnlockOption, answer: Secret) -> PrivateKey | None:
-    with suppress(AuthenticationError):
-        return record.unlock(way, [*map(Passphrase, reveal_forms(answer))])
-    return None
+    return prompt_for_key(record, purpose, allowed=allowed)

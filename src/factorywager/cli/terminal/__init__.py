@@ -1,1 +1,1 @@
-"""Terminal handling: `prompts`, hidden input (`secret_input`), tables (`width`), `progress` lines and Ctrl-C."""
+"""Terminal handling for commands: reading a secret (`secret_input`), `progress` lines and Ctrl-C (`interrupts`)."""

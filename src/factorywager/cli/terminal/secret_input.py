@@ -10,11 +10,11 @@ from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
 from ...system.files.descriptor import find_value_span, read_into
+from ...system.terminal.input_buffer import MAX_INPUT_SIZE
 
 if TYPE_CHECKING:
     from ..session import Session
 
-MAX_INPUT_SIZE: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be
 
 _STDIN = 0
 

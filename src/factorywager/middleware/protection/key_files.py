@@ -30,7 +30,7 @@ from ...system.age_plugin import AgePlugin
 from ...system.files.reading import FileKind, read_user_file
 
 if TYPE_CHECKING:
-    from ...cli.protect.prompts import UserPrompter
+    from .prompter import UserPrompter
 
 _KIND: Final = FileKind("an identity file", 1 << 18)
 _READ_TIMEOUT: Final = 10.0  # seconds

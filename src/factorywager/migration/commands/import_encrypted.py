@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
-from ...cli.output import adapt_program_name, escape_text
+from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
@@ -14,6 +14,7 @@ from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
 from ...model.plurals import format_count
+from ...model.ref import escape_text
 from ...project.sops_decryption import decrypt_file
 from ..importing.batch import undo_batch
 from ..importing.cautions import join_names

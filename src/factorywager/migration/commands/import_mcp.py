@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from ...cli.output import adapt_program_name, escape_text
+from ...cli.output import adapt_program_name
 from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
@@ -17,6 +17,7 @@ from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.plurals import format_count
+from ...model.ref import escape_text
 from ...model.shell import join_arguments
 from ...project import value_files
 from ...system.git import read_committed_file

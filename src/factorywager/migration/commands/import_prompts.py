@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.output import escape_text, write_stderr
+from ...cli.output import write_stderr
 from ...cli.secrets.reference_warnings import warn_of_sharing
 from ...model import Ref
+from ...model.ref import escape_text
 from ..importing.cautions import join_names
 from ..transaction import describe_conflicts
 from .import_report import name_store

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.output import adapt_program_name, escape_text
+from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...cli.times import format_iso_seconds
@@ -15,7 +15,7 @@ from ...formats.document import OTHERS_STAY
 from ...formats.found import FoundValue
 from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
-from ...model.ref import describe_store
+from ...model.ref import describe_store, escape_text
 from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.layout import DotenvLayout
 from ...records.fingerprints import SHOWN_DIGITS

@@ -7,7 +7,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...cli.output import escape_text
+from ...model.ref import escape_text
 from ...project.migrated.notes import FileTreatment
 
 if TYPE_CHECKING:

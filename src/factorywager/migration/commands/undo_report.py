@@ -7,10 +7,11 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.output import STDOUT, adapt_program_name, escape_text, fit_line
+from ...cli.output import STDOUT, adapt_program_name, fit_line
 from ...cli.results import Result
 from ...model import Ref
 from ...model.plurals import format_count
+from ...model.ref import escape_text
 from ...model.shell import quote_argument
 from ...project.location import MANIFEST_NAME
 from ..merging_edits import list_commented

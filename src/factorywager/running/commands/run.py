@@ -192,7 +192,7 @@ def _confirm_disk(session: Session, options: Options, names: str, reason: Platfo
 
 
 def _show_at_console(descriptor: int, text: str) -> None:
-    from ...cli.terminal.windows_console import enable_escapes, write_utf8
+    from ...system.terminal.windows_console import enable_escapes, write_utf8
 
     with enable_escapes(descriptor):
         write_utf8(descriptor, memoryview(text.encode()))

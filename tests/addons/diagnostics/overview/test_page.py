@@ -8,8 +8,8 @@ from html.parser import HTMLParser
 import pytest
 
 from factorywager.addons.diagnostics.overview.page import render_html
-from factorywager.cli.output import escape_text
 from factorywager.model import Info
+from factorywager.model.ref import escape_text
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 

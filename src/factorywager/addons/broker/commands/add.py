@@ -18,12 +18,13 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, ProjectOptions, option, optional
-from ....cli.output import escape_text, write_stderr
+from ....cli.output import write_stderr
 from ....cli.project import current
 from ....cli.results import Result
 from ....cli.session import Session
 from ....errors import ArgumentValueError, CanceledError, InteractionNotAllowedError
 from ....model.fields import InvalidValueError
+from ....model.ref import escape_text
 from ....model.shell import quote_argument
 from ....project.delivery import check_declared
 from ....project.manifest.requests import AllowedRequest, parse_host, parse_request_rule

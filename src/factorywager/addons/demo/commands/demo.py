@@ -15,7 +15,7 @@ from ....cli.output import BOLD, CYAN, adapt_program_name, colorize
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.terminal.interrupts import guarantee_cleanup
-from ....cli.terminal.width import terminal_width
+from ....system.terminal.width import terminal_width
 from .example_project import ENTRIES, ExampleProject
 
 if TYPE_CHECKING:

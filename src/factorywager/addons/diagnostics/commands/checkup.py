@@ -19,17 +19,17 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import CommonOptions, remaining
-from ....cli.output import BOLD, adapt_program_name, colorize, escape_text
+from ....cli.output import BOLD, adapt_program_name, colorize
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ....cli.terminal.progress import make_scan_progress
-from ....cli.terminal.width import display_width, terminal_width, wrap_lines
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model.home import user_home
 from ....model.plurals import format_count
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ....model.settings import has_display
+from ....system.terminal.width import display_width, terminal_width, wrap_lines
 from ..checkup.advice import MANUAL_PREFIX, list_fixes
 from ..checkup.findings import CheckupGap, Exposure, ExposureFix, shorten_path
 from ..checkup.reading import examine_environment

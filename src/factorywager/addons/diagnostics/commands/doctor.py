@@ -14,12 +14,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, flag
-from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, colorize, escape_text, fit_line, rewrite_as_options
+from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, colorize, fit_line, rewrite_as_options
 from ....cli.results import Result
 from ....cli.secrets.naming import list_duplicate_spellings
 from ....cli.session import Session
 from ....errors import CorruptError, FactoryWagerError
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ....stores.abilities import Diagnosis
 from ...scan.hook import find_hook_warnings
 from .. import doctor

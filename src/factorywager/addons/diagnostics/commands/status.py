@@ -19,11 +19,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, parse_output_path, remaining
-from ....cli.output import escape_text
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....cli.statuses import EXIT_UNSEARCHED
 from ....cli.times import format_iso, parse_duration_option
+from ....model.ref import escape_text
 from ...scan.document import coverage, describe_gaps
 from ..attention import AttentionReason
 from ..overview.current import DEFAULT_UNUSED_SECONDS, create_overview_builder

@@ -14,10 +14,10 @@ import os
 from collections.abc import Sequence
 
 from ....cli.options import argument, command
-from ....cli.output import escape_text
 from ....cli.results import Result
 from ....cli.session import Session
 from ....errors import ArgumentValueError
+from ....model.ref import escape_text
 from .serving import ForwardingOptions, check_usable, serve_secrets
 
 

@@ -7,13 +7,12 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 
 from ....cli.options import ScopedOptions, repeated
-from ....cli.output import escape_text
 from ....cli.project import current
 from ....cli.secrets import naming
 from ....cli.session import Session
 from ....errors import ArgumentValueError, NotFoundError, PlatformError
 from ....model import Ref
-from ....model.ref import HELPERS
+from ....model.ref import HELPERS, escape_text
 from ....operations.tool_credentials import find_login
 from ....project.dotenv.delivery import make_name_filter
 from ....project.inventory import Inventory

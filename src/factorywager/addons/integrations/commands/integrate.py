@@ -17,12 +17,12 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, flag, optional, remaining
-from ....cli.output import escape_text
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model.credential_request import INTEGRATION_TOOLS
+from ....model.ref import escape_text
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
 from ....model.suggestions import suggest_name

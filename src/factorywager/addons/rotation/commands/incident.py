@@ -6,7 +6,6 @@ import time
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from ....cli.output import escape_text as escape
 from ....cli.results import Result, Table
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_declared_variable, format_command_argument
@@ -14,6 +13,7 @@ from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....errors import CanceledError, FactoryWagerError
 from ....model.plurals import format_count
 from ....model.ref import describe_store
+from ....model.ref import escape_text as escape
 from ....model.reference import format_reference
 from ..checklist import Checklist, Step
 from . import revoking

@@ -11,13 +11,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....cli.output import escape_text
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument
 from ....cli.secrets.team_changes import find_other_copies
 from ....detection.tokens import find_all
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Secret
+from ....model.ref import escape_text
 from ....operations.previous_versions import PreviousVersion, find_previous_versions
 from ....records import leaks
 from ....stores.origin import parse_origin

@@ -17,12 +17,13 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
 from .... import __version__
 from ....cli.options import flag, option
-from ....cli.output import BOLD, STDOUT, colorize, escape_text, fit_line
+from ....cli.output import BOLD, STDOUT, colorize, fit_line
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ....cli.terminal import progress as line
 from ....errors import ArgumentValueError
+from ....model.ref import escape_text
 from ....records import signing
 from .. import page, proof, sealing
 from ..page import PageLine

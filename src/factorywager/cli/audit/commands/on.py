@@ -13,9 +13,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ...options import DryRunOptions, flag
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 

@@ -11,8 +11,8 @@ from time import time
 from typing import TYPE_CHECKING, Final
 
 from ....middleware.audit.reviewing import Novelty, find_unusual_events
+from ....model.ref import escape_text
 from ...options import CommonOptions, option
-from ...output import escape_text
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time

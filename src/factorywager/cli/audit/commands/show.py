@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 from ....errors import ArgumentValueError
 from ....model.operation import Verb
+from ....model.ref import escape_text
 from ...options import CommonOptions, flag, option, optional
-from ...output import escape_text
 from ...results import Result, Table
 from ...secrets.naming import match_name
 from ...session import Session

@@ -20,9 +20,10 @@ from typing import TYPE_CHECKING, Final
 
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
+from ....model.ref import escape_text
 from ....project.requirement import describe_problem, describe_search, format_profile_command
 from ...options import ScopedOptions, flag
-from ...output import adapt_program_name, escape_text
+from ...output import adapt_program_name
 from ...results import Result, Table
 from ...session import Session
 from ...terminal.progress import make_scan_progress

@@ -10,13 +10,13 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any
 
+from ....model.ref import escape_text
 from ....project.inventory import take_inventory
 from ....project.manifest import writing
 from ....project.manifest.compiled import DELIVERIES
 from ....project.outcome import ValueOutcome, wipe_outcomes
 from ....project.requirement import describe_place
 from ...options import ReadingOptions, argument, flag
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from ...times import format_iso, format_iso_seconds

@@ -27,14 +27,14 @@ from ....middleware.protection.keys import (
     UnlockOption,
     read_records,
 )
+from ....middleware.protection.prompter import UserPrompter
 from ....model import Secret
 from ....operations.checked import overwrite
 from ....stores.vault.passphrase_file import read_passphrase_file
 from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from ....system.pinentry import find_pinentry
 from ...output import write_stderr
 from ..key_prompt import unlock_key
-from ..pinentry import find_pinentry
-from ..prompts import UserPrompter
 from ..sheet_input import prompt_for_sheets, read_sheet_file
 from ..sheet_words import WORDS
 from ..sheets import format_words, new_sheets

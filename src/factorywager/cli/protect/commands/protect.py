@@ -31,13 +31,13 @@ from ....middleware.verbs.protecting import can_protect, mark_store
 from ....model import Ref, Secret
 from ....model.home import default_home
 from ....model.plurals import format_count
+from ....model.ref import escape_text
 from ....model.secret import is_protected
 from ....model.settings import is_behind_broker
 from ....operations.limits import PlannedEntry, require_fit
 from ....system.files import lock
 from ....system.files.private import make_directory
 from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
-from ...output import escape_text
 from ...results import Result, Table
 from ...secrets.labels import label_secret
 from ...secrets.naming import format_command_argument

@@ -22,9 +22,8 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import Ref
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from ..labels import label_secret

@@ -16,12 +16,11 @@ from typing import TYPE_CHECKING
 
 from ....errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
 from ....model import Ref, Secret
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ....model.storable import require_storable
 from ....stores.store import Options as StoreOptions
 from ...disk_consent import confirm_disk
 from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
-from ...output import escape_text
 from ...project.current import team_manifest
 from ...results import Result
 from ...session import Session

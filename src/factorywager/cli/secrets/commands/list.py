@@ -21,9 +21,10 @@ from ....errors import CorruptError, FactoryWagerError, NotFoundError, Unavailab
 from ....model import Foreign, Info, Ref, Secret
 from ....model.home import records_home
 from ....model.named_tuple import NamedTuple
+from ....model.ref import escape_text
 from ....project.location import get_current_directory, may_have_project
 from ...options import InternalOptions, flag, optional
-from ...output import STDOUT, escape_text
+from ...output import STDOUT
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_age, format_iso, format_local

@@ -11,9 +11,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.ref import describe_store
+from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, argument
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from ..declaration_rules import warn_if_required

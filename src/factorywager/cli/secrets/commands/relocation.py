@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
 from ....model import Ref
-from ....model.ref import describe_store, entry_name, is_reserved, is_variable
+from ....model.ref import describe_store, entry_name, escape_text, is_reserved, is_variable
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_fit
 from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
-from ...output import escape_text
 from ...results import Result
 from ..labels import label_secret
 from ..moving import (

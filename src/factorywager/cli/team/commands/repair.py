@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
+from ....model.ref import escape_text
 from ...options import DryRunOptions
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from .. import current

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
 from ....model.plurals import format_count
+from ....model.ref import escape_text
 from ....stores.default_store import remember_keyring
 from ....stores.provider import is_native
 from ....stores.split import SplitKeyring, can_move
 from ....stores.vault.wire import Mode
 from ....system.files.private import make_directory
 from ....system.files.store_changes import mark_change
-from ...output import escape_text
 from ...results import Result
 from ...secrets.naming import list_project_services
 from ..project_move import ProjectMove, describe_deletion

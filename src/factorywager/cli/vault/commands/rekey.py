@@ -9,10 +9,10 @@ import os
 from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError
+from ....model.ref import escape_text
 from ....model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
 from ....stores.vault.wire import Mode
 from ...options import DryRunOptions, option, parse_output_path
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from ...terminal.progress import make_step_progress

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
 from ....model.home import default_home
+from ....model.ref import escape_text
 from ....records.vaults import has_vault, list_record_directories
 from ....stores.vault.examine import suggest_recovery
 from ....stores.vault.salvage import RepairResult
 from ...options import DryRunOptions, flag
-from ...output import escape_text
 from ...results import Result
 from ...session import Session
 from ...terminal.progress import make_step_progress

@@ -11,7 +11,6 @@ from typing import Final
 from ...errors import ArgumentValueError, TooLongError
 from ...model.locked import LockedBuffer
 from ...model.shell import redirect_input
-from .secret_input import MAX_INPUT_SIZE
 
 _ENTER, _BACKSPACE, _END, _KILL_LINE, _KILL_WORD, _LITERAL, _ESCAPE = b"\n", b"\b\x7f", 0x04, 0x15, 0x17, 0x16, 0x1B
 
@@ -183,3 +182,6 @@ def _is_complete_sequence(sequence: bytes) -> bool:
     if len(sequence) == 2:
         return sequence[1] not in b"[O"
     return 0x40 <= sequence[-1] <= 0x7E or len(sequence) == _MAX_SEQUENCE_LENGTH
+
+
+MAX_INPUT_SIZE: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be

@@ -16,7 +16,7 @@ from typing import Final
 
 from ...errors import CanceledError, StoreError
 from ...flow import Deadline
-from ...system.files.lock import FileLock
+from ..files.lock import FileLock
 
 _PAUSE: Final = 0.05  # seconds between attempts: flock(2) has no timeout
 _MAX_STOPPED_ATTEMPTS: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant

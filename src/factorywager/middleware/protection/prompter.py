@@ -10,13 +10,12 @@ from typing import Final, TypeVar
 
 from ...errors import AuthenticationError, LockedError, PlatformError
 from ...flow.request import pause_deadlines
-from ...middleware.audit.identity import describe_process
 from ...model import Secret
-from ...model.ref import HELPERS
+from ...model.ref import HELPERS, escape_text
 from ...model.settings import has_display
-from ..output import escape_text
-from ..terminal.prompts import Prompts, is_in_foreground
-from .pinentry import Pinentry, list_pinentries
+from ...system.pinentry import Pinentry, list_pinentries
+from ...system.terminal.prompts import Prompts, is_in_foreground
+from ..audit.identity import describe_process
 
 T = TypeVar("T")
 

@@ -11,8 +11,9 @@ from ...errors import CanceledError, InteractionNotAllowedError
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from ..output import escape_text, fit_line
+from ...model.ref import escape_text
 from .prompt_lock import lock_prompts
+from .width import terminal_width, wrap_lines
 
 if TYPE_CHECKING:
     from .unix import Terminal
@@ -65,7 +66,7 @@ class Prompts:
     def read_lines(self, question: str) -> str:
         """A visible answer that may be empty, and the lines that are pasted with it."""
         with self._terminal(question) as terminal:
-            answers = terminal.ask_lines(f"{fit_line(f'{escape_text(question)}:', 2)} ", Deadline(_PROMPT_TIMEOUT))
+            answers = terminal.ask_lines(_format_question(question), Deadline(_PROMPT_TIMEOUT))
         try:
             if not answers:
                 raise CanceledError("no value was entered")
@@ -89,9 +90,7 @@ class Prompts:
 
     def _ask(self, question: str, *, hidden: bool, may_be_empty: bool = False) -> LockedBuffer:
         with self._terminal(question) as terminal:
-            answer = terminal.ask(
-                f"{fit_line(f'{escape_text(question)}:', 2)} ", Deadline(_PROMPT_TIMEOUT), hidden=hidden
-            )
+            answer = terminal.ask(_format_question(question), Deadline(_PROMPT_TIMEOUT), hidden=hidden)
             if answer is None or not (may_be_empty or len(answer.view)):
                 raise CanceledError("no value was entered")
             return answer
@@ -148,3 +147,9 @@ def _open() -> Terminal | Console | None:
         return Terminal()
     except OSError:
         return None
+
+
+def _format_question(question: str) -> str:
+    """Return the question as a prompt, wrapped to the width of stderr if that is a terminal."""
+    line = f"{escape_text(question)}:"
+    return "\n".join(wrap_lines(line, terminal_width(2), 2) if os.isatty(2) else [line]) + " "

@@ -10,10 +10,9 @@ from typing import Final
 from ...errors import CanceledError, TooLongError
 from ...flow import Deadline
 from ...model.locked import LockedBuffer
-from ...system.files.descriptor import open_terminal, read_into, wait_readable
-from .input_buffer import InputBuffer
+from ..files.descriptor import open_terminal, read_into, wait_readable
+from .input_buffer import MAX_INPUT_SIZE, InputBuffer
 from .no_echo import NoEcho
-from .secret_input import MAX_INPUT_SIZE
 
 # termios(3): a terminal hands over lines of at most 4,096 bytes, newline included, and drops what is beyond
 _MAX_LINE_LENGTH = 4096

@@ -8,12 +8,12 @@ from contextlib import suppress
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
-from ...errors import CanceledError, DeadlineError, PlatformError
-from ...flow import Deadline
-from ...model import Secret
-from ...system.child import ChildProcess
-from ...system.processes import Command
-from ...system.trusted_programs import find_installed, find_recorded, list_trusted_directories
+from ..errors import CanceledError, DeadlineError, PlatformError
+from ..flow import Deadline
+from ..model import Secret
+from .child import ChildProcess
+from .processes import Command
+from .trusted_programs import find_installed, find_recorded, list_trusted_directories
 
 DIALOG_TIMEOUT = 120.0  # seconds until a dialog that nobody answers is closed
 _REPLY_TIMEOUT: Final = 10.0  # seconds for an answer that needs no person

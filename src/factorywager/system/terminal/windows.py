@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ...flow import Abandonable, Deadline
 from ...model.locked import LockedBuffer
-from ...system.files.descriptor import open_terminal
+from ..files.descriptor import open_terminal
 from .input_buffer import InputBuffer
 from .windows_console import enable_raw_input, read_unit, write_utf8
 

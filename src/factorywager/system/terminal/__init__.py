@@ -1,0 +1,1 @@
+"""The user's terminal: prompts, hidden input, and text that fits its width."""
