@@ -148,7 +148,7 @@ _IMPORTED = (
     "factorywager.cli.secrets.commands.get",
     "factorywager.cli.secrets.commands.list",
     "factorywager.cli.secrets.commands.set",
-    "factorywager.cli.session",
+    "factorywager.cli.command_session",
     "factorywager.cli.main",
     "factorywager.middleware.best_practices",
     "factorywager.middleware.verbs.entries",

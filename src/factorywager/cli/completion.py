@@ -14,11 +14,11 @@ from typing import Any, Final
 from ..errors import FactoryWagerError
 from ..model import Info
 from ..stores.registry import PROVIDERS
+from .command_session import CommandSession
 from .options import CommonOptions
 from .output import Output
 from .parser import Completer, add_options
 from .registry import FAMILIES, GROUPS, NAMES, load_command
-from .session import Session
 
 _TIMEOUT = 2.0
 
@@ -77,7 +77,7 @@ def _list_secrets(parsed_args: Namespace, *, everywhere: bool = False) -> list[I
     given: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
-    session = Session("completion", CommonOptions(**given, timeout=_TIMEOUT, no_input=True), output)
+    session = CommandSession("completion", CommonOptions(**given, timeout=_TIMEOUT, no_input=True), output)
     try:
         wanted = (
             (None,)

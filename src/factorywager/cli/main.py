@@ -139,8 +139,8 @@ def run_line(
 
     from ..errors import FactoryWagerError
     from ..model.settings import FORWARDED, is_behind_broker
+    from .command_session import CommandSession
     from .results import print_result
-    from .session import Session
 
     if is_behind_broker():
         from .command_guards import check_command_allowed
@@ -151,7 +151,7 @@ def run_line(
         from ..project.location import enter_stored_spelling
 
         enter_stored_spelling()
-    session = (make_session or Session)(line.command, options, output, alone=alone)
+    session = (make_session or CommandSession)(line.command, options, output, alone=alone)
     if session.settings.store == FORWARDED:
         from .command_guards import reject_writing_command
 

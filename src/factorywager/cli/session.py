@@ -1,18 +1,21 @@
-"""`Session`: the options, output, prompts and store of one run of a command."""
+"""`Session`: the options, output, prompts and store of one run of a command.
+
+The other modules of ``cli/`` build on it, so it imports none of them except `options` and `output`. What it needs from
+them is abstract here, and implemented in `command_session`.
+"""
 
 from __future__ import annotations
 
 import os
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
 from ..errors import (
-    AccessDeniedError,
     AmbiguousError,
     ArgumentValueError,
     CanceledError,
-    ConflictError,
     CorruptError,
     FactoryWagerError,
 )
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from ..formats.age.keys import PrivateKey
+    from ..formats.age.plugins import PluginIdentity, PluginRecipient
     from ..middleware.offline import OfflineMiddleware
     from ..middleware.protection.keys import KeyRecord
     from ..middleware.stack import ChangeLog, Middleware, Unlocker
@@ -35,6 +39,7 @@ if TYPE_CHECKING:
     from ..stores.registry import Registry
     from ..stores.store import Store
     from ..stores.vault.store import VaultStore
+    from ..system.age_plugin import AgePlugin
     from ..system.launch import Program
     from ..system.terminal.prompts import Prompts
     from .output import Output
@@ -61,7 +66,7 @@ _KEY_SERVICES: Final = {
 }  # what each service's keys unlock
 
 
-class Session:
+class Session(ABC):
     """The options, the output, the prompts, and the store behind them, opened when it is first needed.
 
     Attributes:
@@ -141,21 +146,15 @@ class Session:
             return ()
         from ..project.folder_services import list_current_services
 
-        def load() -> Project:
-            from .project.current import project
+        return list_current_services(self._load_project)
 
-            return project(self)
+    @abstractmethod
+    def _load_project(self) -> Project:
+        """Return the project of the current directory, or raise `NotFoundError`."""
 
-        return list_current_services(load)
-
+    @abstractmethod
     def tolerate_broken_manifest(self, names: Sequence[str] = ()) -> None:
         """For commands that only read: if the manifest cannot be loaded, use the shared service where that is safe."""
-        try:
-            _ = self._project_services
-        except (ArgumentValueError, AccessDeniedError, ConflictError) as problem:
-            from .project.broken_manifest import use_shared_service
-
-            use_shared_service(self, problem, names)
 
     def check_profile(self) -> None:
         """Reject a ``--profile`` that selects nothing: the command would work on another profile's secrets instead."""
@@ -166,9 +165,7 @@ class Session:
                 "--profile cannot be used with --service or FACTORYWAGER_SERVICE",
                 hint="omit one of them; each profile has its own service, such as local.shop/staging",
             )
-        from .project.current import project
-
-        project(self)
+        self._load_project()
 
     @property
     def dry_run(self) -> bool:
@@ -181,17 +178,8 @@ class Session:
         from ..stores.provider import KeyPrompt
         from ..stores.registry import PROVIDERS
 
-        def ask_key_passphrase(file: str) -> Secret:
-            from .team.current import ask_key_passphrase
-
-            return ask_key_passphrase(self, file)
-
-        def connect_plugin(key: Any) -> Any:
-            from .age_plugins import connect_plugin
-
-            return connect_plugin(self, key, "the team file's key")
-
-        KeyPrompt.ask, KeyPrompt.connect_plugin = ask_key_passphrase, connect_plugin
+        KeyPrompt.ask = lambda file: self._ask_once(f"Passphrase for {file}")
+        KeyPrompt.connect_plugin = lambda key: self.connect_plugin(key, "the team file's key")
         KeyPrompt.ask_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
         return PROVIDERS.with_factory("vault", self.make_vault)
 
@@ -199,19 +187,26 @@ class Session:
         """The vault, with a person to ask for its passphrase."""
         from ..stores.vault.store import VaultStore
 
-        def passphrase() -> Secret:
-            from .vault.current import ask_passphrase
+        return VaultStore(passphrase=lambda: self._ask_once("Vault passphrase"), settings=settings)
 
-            return ask_passphrase(self)
+    def _ask_once(self, question: str) -> Secret:
+        """Return a copy of a passphrase, which the user types once however often its file is opened."""
+        typed = self.get_cached(_TypedSecrets).passphrases
+        if question not in typed:
+            typed[question] = self.prompts.secret(question)
+        return Secret(typed[question].bytes)
 
-        def on_created(path: str) -> None:
-            from .vault.current import report_created
+    def connect_plugin(self, key: PluginRecipient | PluginIdentity, wanted: str) -> AgePlugin:
+        """Return an age plugin that asks this command's user, and only once for each PIN. It is not started yet.
 
-            report_created(self, vault, path)
+        Args:
+            wanted: completes the sentence "`fw get` in ~/shop wants …".
+        """
+        from ..middleware.protection.prompter import UserPrompter, describe_request
+        from ..system.age_plugin import AgePlugin
 
-        vault = VaultStore(passphrase=passphrase, settings=settings)
-        vault.on_created = on_created
-        return vault
+        person = UserPrompter(describe_request([wanted], ["fw", self.command]), allowed=self.interactive)
+        return AgePlugin(key, person, pins=self.get_cached(_TypedSecrets).pins)
 
     @cached_property
     def operations(self) -> Operations:
@@ -264,10 +259,9 @@ class Session:
             caller=Caller("factorywager", self.command, self.settings.reason, self.purpose, internal=internal),
         )
 
+    @abstractmethod
     def _is_project_service(self, service: str) -> bool:
-        from .secrets.naming import is_project_service
-
-        return service in self.new_services or is_project_service(self, service)
+        """Whether a service belongs to a project in this directory, or to one that this run is creating."""
 
     @cached_property
     def unlocker(self) -> Unlocker:
@@ -283,17 +277,25 @@ class Session:
             refs: all entries that it may read; the prompt names the protected ones. Repeated calls add to them.
             program: the command line that gets the values, if it is not this command itself.
         """
-
-        def ask(record: KeyRecord, named: Sequence[Ref]) -> PrivateKey:
-            from .protect.key_prompt import unlock_key
-
-            return unlock_key(self, program, record, named)
-
         if is_behind_broker():  # an agent must not be able to bring up the prompt
             return
         self.unlocker.announced += refs
         if program is not None or self.unlocker.ask is None:
-            self.unlocker.ask = ask
+            self.unlocker.ask = partial(self.unlock_key, program)
+
+    def unlock_key(self, program: Sequence[str] | None, record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
+        """Prompt for a way to unlock a protection key, naming the secrets and the program that gets them."""
+        from ..middleware.protection.key_prompt import prompt_for_key
+        from ..middleware.protection.prompter import describe_request
+
+        purpose = describe_request([self._label_secret(ref) for ref in refs], program or ("fw", self.command))
+        # Redirected streams do not rule out a prompt, as they do for `interactive`; only `disable_prompts` does.
+        allowed = self.interactive or (self.settings.interactive is None and not self.settings.may_prompt)
+        return prompt_for_key(record, purpose, allowed=allowed)
+
+    @abstractmethod
+    def _label_secret(self, ref: Ref) -> str:
+        """Return a secret's name for a message."""
 
     @cached_property
     def changes(self) -> ChangeLog:
@@ -361,9 +363,7 @@ class Session:
         ]
         if other:
             have = "already has a different value" if len(other) == 1 else "already have different values"
-            from .secrets.labels import label_secret
-
-            names = escape_text(", ".join(label_secret(self, ref) for ref in other))
+            names = escape_text(", ".join(self._label_secret(ref) for ref in other))
             self.confirm(other[0], f"{names} {have} in {describe_store(self.store)}. Replace?")
 
     def _has_different_value(self, ref: Ref, value: Secret) -> bool:
@@ -503,6 +503,20 @@ class Session:
         except FactoryWagerError:  # a broken manifest, which this command did not need
             return
         if may_have_copies:
-            from .secrets.other_copies import report_other_copies
+            self._report_other_copies(changed)
 
-            report_other_copies(self, changed)
+    @abstractmethod
+    def _report_other_copies(self, changed: Mapping[tuple[str, Ref], bool]) -> None:
+        """Tell the user where the project still has other values of the changed secrets."""
+
+
+class _TypedSecrets:
+    """What the user has typed, by question. It is wiped when the command ends."""
+
+    def __init__(self, session: Session) -> None:
+        self.passphrases: dict[str, Secret] = {}
+        self.pins: dict[str, Secret] = {}
+
+    def close(self) -> None:
+        for secret in (*self.passphrases.values(), *self.pins.values()):
+            secret.wipe()

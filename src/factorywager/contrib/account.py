@@ -132,12 +132,12 @@ class Account:
 
     @contextmanager
     def _session(self, command: str) -> Iterator[Session]:
+        from ..cli.command_session import CommandSession
         from ..cli.options import CommonOptions
         from ..cli.output import Output
-        from ..cli.session import Session
         from ..stores.vault.store import VaultStore
 
-        class CustomersSession(Session):
+        class CustomersSession(CommandSession):
             """Leaves out what is about `factorywager` the program, which the user may not have."""
 
             def make_vault(self, settings: Settings) -> VaultStore:

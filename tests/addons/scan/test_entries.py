@@ -17,9 +17,9 @@ from factorywager.addons.scan.scan import ScanReport, Scope
 from factorywager.addons.scan.scanner import Scanner
 from factorywager.addons.scan.searcher import Searcher
 from factorywager.addons.scan.stored_values import TOO_SHORT, SkippedEntry, StoredValue
+from factorywager.cli.command_session import CommandSession
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import Output
-from factorywager.cli.session import Session
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
 from factorywager.errors import CorruptError
@@ -244,7 +244,7 @@ def test_a_member_of_a_value_is_named_with_its_entry(tmp_path: Path) -> None:
         {"service": _SERVICE, "name": "database"},
     ]
     report = ScanReport([], [], [short], 1, {"file": 1}, 1, 0.0, 0, True, None, [], [], [], [])
-    table = build_findings_table(Session("scan", CommonOptions(), Output()), report._replace(findings=[found]))
+    table = build_findings_table(CommandSession("scan", CommonOptions(), Output()), report._replace(findings=[found]))
     assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table.rows[0]
     assert not report.is_clean
     assert coverage(report)["left_out"] == [

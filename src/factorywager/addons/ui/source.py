@@ -10,6 +10,7 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from ...cli.command_session import CommandSession
 from ...cli.output import Output
 from ...cli.project import current
 from ...cli.reader import parse_options, split_command_line
@@ -95,7 +96,9 @@ class OverviewSource:
         """
         line = split_command_line(shlex.split(words))
         command = load_command(line.command)
-        session = Session(line.command, parse_options(command.Options, line.arguments, "fw"), _create_quiet_output())
+        session = CommandSession(
+            line.command, parse_options(command.Options, line.arguments, "fw"), _create_quiet_output()
+        )
         session.disable_prompts()
         try:
             return command.run(session, session.options)
@@ -108,7 +111,7 @@ class OverviewSource:
         Raises:
             FactoryWagerError: the store reports no changes.
         """
-        session = Session("ui", self._options, _create_quiet_output())
+        session = CommandSession("ui", self._options, _create_quiet_output())
         session.disable_prompts()
         try:
             self._watch = session.run(session.operations.watch(None))
@@ -128,7 +131,7 @@ class OverviewSource:
 
     def _get_session(self) -> Session:
         if self._session is None:
-            self._session = Session("ui", self._options, _create_quiet_output())
+            self._session = CommandSession("ui", self._options, _create_quiet_output())
             self._session.disable_prompts()
         return self._session
 

@@ -8,11 +8,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ...flow import Deadline, Flow
+from ..command_session import CommandSession
 from ..main import run_line
 from ..output import Output, make_write_error, set_color_mode
 from ..reader import parse_options, split_command_line
 from ..registry import load_command
-from ..session import Session
 
 if TYPE_CHECKING:
     from ...middleware.stack import CallNext, OperationContext
@@ -57,7 +57,7 @@ class _ShortenDeadline:
         return (yield from call_next())
 
 
-class _DelayedSession(Session):
+class _DelayedSession(CommandSession):
     def __init__(self, spent: float, command: str, options: CommonOptions, output: Output, *, alone: bool) -> None:
         super().__init__(command, options, output, alone=alone)
         self._spent = spent

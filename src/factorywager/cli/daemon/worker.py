@@ -25,9 +25,9 @@ from ...stores.secret_service.connection import KeyringConnection
 from ...system.files.descriptor import WRITING
 from ...system.launch import Program, list_candidate_paths
 from ...system.libc import disable_core_dumps
+from ..command_session import CommandSession
 from ..main import run_line
 from ..output import STDERR, STDOUT, Output
-from ..session import Session
 from .plain import HELPERS
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
@@ -151,7 +151,7 @@ class _ReadOnlyMiddleware:
             exit_worker()
 
 
-class _ReadOnlySession(Session):
+class _ReadOnlySession(CommandSession):
     """A session that exits the worker instead of changing anything or prompting."""
 
     middleware = (_ReadOnlyMiddleware(),)

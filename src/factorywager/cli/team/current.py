@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...errors import ArgumentValueError
-from ...model import Secret
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -22,25 +21,6 @@ def team(session: Session) -> TeamOperations:
     from .team import TeamOperations
 
     return TeamOperations(session.get_cached(_operations))
-
-
-def ask_key_passphrase(session: Session, file: str) -> Secret:
-    """The passphrase of the identity file: typed once, however often the team's file is opened."""
-    typed = session.get_cached(_Passphrases)
-    if file not in typed.by_file:
-        typed.by_file[file] = session.prompts.secret(f"Passphrase for {file}")
-    return Secret(typed.by_file[file].bytes)
-
-
-class _Passphrases:
-    """Passphrases that are wiped when the run ends."""
-
-    def __init__(self, session: Session) -> None:
-        self.by_file: dict[str, Secret] = {}
-
-    def close(self) -> None:
-        for secret in self.by_file.values():
-            secret.wipe()
 
 
 def _operations(session: Session) -> Operations:

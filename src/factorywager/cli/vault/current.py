@@ -1,21 +1,14 @@
-"""The vault of the current command, and the prompt for its passphrase."""
+"""The vault of the current command."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
-
-from ...model import Secret
 
 if TYPE_CHECKING:
     from ...operations import Operations
     from ...stores.vault.store import VaultStore
     from ..session import Session
     from .vault import VaultOperations
-
-
-def ask_passphrase(session: Session) -> Secret:
-    """The vault's passphrase: typed once, however often the vault is opened."""
-    return Secret(session.get_cached(_prompt_passphrase).secret.bytes)
 
 
 def report_created(session: Session, vault: VaultStore, path: str) -> None:
@@ -28,20 +21,6 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
         from .commands.passphrases import make_passphrase_reader
 
         make_passphrase_reader(session, file)().wipe()  # warns if it is weak
-
-
-class _CachedPassphrase:
-    """A passphrase, wiped when the run ends."""
-
-    def __init__(self, secret: Secret) -> None:
-        self.secret = secret
-
-    def close(self) -> None:
-        self.secret.wipe()
-
-
-def _prompt_passphrase(session: Session) -> _CachedPassphrase:
-    return _CachedPassphrase(session.prompts.secret("Vault passphrase"))
 
 
 def operations(session: Session) -> Operations:

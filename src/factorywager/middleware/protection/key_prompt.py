@@ -25,6 +25,13 @@ def ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
 
 
 def prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> PrivateKey:
+    """Try each way to unlock the key, after showing ``purpose``.
+
+    Raises:
+        InteractionNotAllowedError: nobody can be asked.
+        AuthenticationError, UnavailableError: the last way failed.
+        CanceledError, DeadlineError: the user did not answer.
+    """
     try:
         with UserPrompter(purpose, allowed=allowed, pinentry=record.pinentry) as person:
             return _try_unlock_options(person, record)

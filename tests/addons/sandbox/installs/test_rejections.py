@@ -9,9 +9,9 @@ import pytest
 
 from factorywager.addons import sandbox
 from factorywager.addons.sandbox.installs.installation import find_install_target
+from factorywager.cli.command_session import CommandSession
 from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
-from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.running.commands.run import Options, run
 
@@ -20,7 +20,7 @@ from .projects import write_files
 
 def _run(*words: str) -> None:
     options = parse_options(Options, ["--sandbox", *words], "fw run")
-    run(Session("run", options, Output()), options)
+    run(CommandSession("run", options, Output()), options)
 
 
 @pytest.mark.parametrize(

@@ -198,13 +198,12 @@ def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipie
 
 def _connect(session: Session, options: Options, key: PluginRecipient) -> Recipient:
     """Return the plugin for a key; a dry run and a schedule also fail if it is not installed."""
-    from ....cli.age_plugins import connect_plugin
     from ....formats.age.tagged import TaggedKey
     from ....system.trusted_programs import find_recorded
 
     if key.plugin == "tag":
         return TaggedKey(key.text)
-    plugin = connect_plugin(session, key, "to encrypt a backup")
+    plugin = session.connect_plugin(key, "to encrypt a backup")
     path = plugin.find_program()
     if options.install_timer is not None and find_recorded(plugin.name, None) is None:
         session.output.warning(f"scheduled backups may not find {path}; link it into /usr/local/bin")

@@ -6,7 +6,6 @@ import os
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from ....cli.age_plugins import connect_plugin
 from ....cli.protect.sheet_input import prompt_for_sheets, read_sheet_file
 from ....cli.protect.sheet_text import has_sheet
 from ....cli.terminal.secret_input import read_stdin
@@ -72,7 +71,7 @@ def _read_key_file(session: Session, path: str) -> Sequence[Identity | DeviceIde
         return read_sheet_file(session, decode_file_text(raw), where)
     keys = read_identities(raw, where, cache(lambda: _ask_key_passphrase(session, where)), session.output.warning)
     return [
-        connect_plugin(session, key, "to decrypt a backup") if isinstance(key, PluginIdentity) else key for key in keys
+        session.connect_plugin(key, "to decrypt a backup") if isinstance(key, PluginIdentity) else key for key in keys
     ]
 
 

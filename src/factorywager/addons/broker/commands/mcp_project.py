@@ -8,8 +8,8 @@ from copy import copy
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from ....cli.command_session import CommandSession
 from ....cli.project import current
-from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ....flow import blocking
 from ....model.named_tuple import NamedTuple
@@ -130,7 +130,7 @@ class AgentProject:
         return [*python_argv("-c", BOOTSTRAP_CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
 
     def _read_store(self, options: Options) -> SecretsSnapshot:
-        session = Session("mcp", options, self._output)
+        session = CommandSession("mcp", options, self._output)
         try:
             project = current.load_project(session, session.settings.profiles)
             names = [name for name, each in project.manifest.declarations.items() if each.secret]

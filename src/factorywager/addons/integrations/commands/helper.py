@@ -10,6 +10,7 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast
 
+from ....cli.command_session import CommandSession
 from ....cli.options import CommonOptions, argument, flag, remaining
 from ....cli.output import write
 from ....cli.reader import parse_options
@@ -59,7 +60,7 @@ def _greet_and_reply(session: Session, options: Options, tool: GreetingTool) -> 
         more = tool.options(data)
         if more:
             options = parse_options(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
-            session = Session(session.command, options, session.output, alone=session.ends_process)
+            session = CommandSession(session.command, options, session.output, alone=session.ends_process)
     except FactoryWagerError as error:
         return _report_failure(session, options, tool, error)
     try:

@@ -34,7 +34,6 @@ from ....stores.vault.passphrase_file import read_passphrase_file
 from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 from ....system.pinentry import find_pinentry
 from ...output import write_stderr
-from ..key_prompt import unlock_key
 from ..sheet_input import prompt_for_sheets, read_sheet_file
 from ..sheet_words import WORDS
 from ..sheets import format_words, new_sheets
@@ -111,10 +110,10 @@ def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> Pri
         text = decode_file_text(read_user_file(sheet_file, _SHEET_FILE, session.start_deadline()).raw)
         return _open_with_sheet(record, read_sheet_file(session, text, describe_path(sheet_file)))
     if not session.at_terminal:
-        return unlock_key(session, None, record, ())
+        return session.unlock_key(None, record, ())
     session.output.note("Unlock the current key, or press Enter to use the recovery sheet.")
     try:
-        return unlock_key(session, None, record, ())
+        return session.unlock_key(None, record, ())
     except (AuthenticationError, UnavailableError) as error:
         session.output.warning(error.message)
     except CanceledError:

@@ -1,0 +1,61 @@
+"""`CommandSession`: the `Session` that commands get, connected to the code about projects, secrets and the vault.
+
+That code is imported only when it is needed, so that `fw get` stays fast.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
+from .session import Session
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..model import Ref
+    from ..model.settings import Settings
+    from ..project.project import Project
+    from ..stores.vault.store import VaultStore
+
+
+class CommandSession(Session):
+    """Implements the abstract methods of `Session`, and reports when a first write creates the vault."""
+
+    def _load_project(self) -> Project:
+        from .project.current import project
+
+        return project(self)
+
+    def tolerate_broken_manifest(self, names: Sequence[str] = ()) -> None:
+        try:
+            _ = self._project_services
+        except (ArgumentValueError, AccessDeniedError, ConflictError) as problem:
+            from .project.broken_manifest import use_shared_service
+
+            use_shared_service(self, problem, names)
+
+    def make_vault(self, settings: Settings) -> VaultStore:
+        def on_created(path: str) -> None:
+            from .vault.current import report_created
+
+            report_created(self, vault, path)
+
+        vault = super().make_vault(settings)
+        vault.on_created = on_created
+        return vault
+
+    def _is_project_service(self, service: str) -> bool:
+        from .secrets.naming import is_project_service
+
+        return service in self.new_services or is_project_service(self, service)
+
+    def _label_secret(self, ref: Ref) -> str:
+        from .secrets.labels import label_secret
+
+        return label_secret(self, ref)
+
+    def _report_other_copies(self, changed: Mapping[tuple[str, Ref], bool]) -> None:
+        from .secrets.other_copies import report_other_copies
+
+        report_other_copies(self, changed)
