@@ -89,6 +89,11 @@ def pytest_configure_node(node: Any) -> None:
 
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
     unsteady.summarize(terminalreporter)
+    if config.option.minutes is not None and config.option.changed_since:
+        folders = sorted(path.relative_to(config.rootpath).as_posix() for path in repeats.find_changed_folders(config))
+        terminalreporter.write_line(
+            f"changed since {config.option.changed_since}, and so run first: {' '.join(folders) or 'none found'}"
+        )
     if _draws_sets(config):
         terminalreporter.write_line(
             f"ran the quick tests, {repeats.DRAWN_SETS} cases of each at most; see CONTRIBUTING.md"
@@ -149,7 +154,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if _draws_sets(config):
         repeats.thin_out(items, repeats.DRAWN_SETS, config.option.seed)
     if config.option.minutes is not None:
-        repeats.shuffle(items, config.option.seed)
+        repeats.shuffle(items, config.option.seed, repeats.find_changed_folders(config))
     for at, item in enumerate(items):
         shared_by = [name for name in ("wine", "wheel", "installed") if name in getattr(item, "fixturenames", ())]
         if shared_by:

@@ -3,7 +3,8 @@
 ``--share 100`` runs the full counts; the default is a twentieth of them, so that CI ends in time, and one facade
 where a test can use either.  ``--seed N`` repeats what an earlier run drew: every run prints its seed.  ``--sets N``
 takes N of each test's sets of parameters.  ``--minutes N`` draws a sample: files in random order, until the time is
-over.  A run without a selection draws `DRAWN_SETS` of a quick test's sets of parameters, except in CI.
+over; ``--changed-since COMMIT`` puts the changed folders first.  A run without a selection draws `DRAWN_SETS` of a
+quick test's sets of parameters, except in CI.
 """
 
 from __future__ import annotations
@@ -15,6 +16,8 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+
+from . import changes
 
 _ROOT: Final = Path(__file__).parents[3]
 
@@ -49,6 +52,11 @@ def add_options(parser: pytest.Parser) -> None:
         type=float,
         metavar="N",
         help="run the files in an order that the seed draws, and begin no test after N minutes",
+    )
+    parser.addoption(
+        "--changed-since",
+        metavar="COMMIT",
+        help="with --minutes: begin with the folders whose source or tests changed between COMMIT and HEAD",
     )
     parser.addoption("--seed", type=int, metavar="N", help="repeat what the run with this seed drew")
 
@@ -116,10 +124,20 @@ def take_one_facade(items: list[pytest.Item]) -> None:
     items[:] = [item for item in items if id(item) not in left]
 
 
-def shuffle(items: list[pytest.Item], seed: int) -> None:
-    """Put the files in an order that the seed draws; the tests of a file, which share fixtures, stay together."""
+def find_changed_folders(config: pytest.Config) -> set[Path]:
+    """The test folders that ``--changed-since`` puts first."""
+    root, base = config.rootpath, config.option.changed_since
+    return changes.find_test_folders(root, changes.list_changed_files(root, base)) if base else set()
+
+
+def shuffle(items: list[pytest.Item], seed: int, first: set[Path]) -> None:
+    """Put the files in an order that the seed draws, beginning with those below the folders ``first``.
+
+    The tests of a file share fixtures, so they stay together.
+    """
     files = sorted({item.path for item in items})
     random.Random(seed).shuffle(files)
+    files.sort(key=lambda path: first.isdisjoint(path.parents))
     places = {path: at for at, path in enumerate(files)}
     items.sort(key=lambda item: places[item.path])
 
