@@ -1,0 +1,133 @@
+"""The scripts in `.ci/`: the paths that they name, the order of the sampled tests, and the results of `.ci/full`."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from harness.parts import require
+from harness.plugin import changes, repeats
+
+ROOT = Path(__file__).parents[2]
+STAGES = ["run", "long", "versions", "lowest", "coverage"]
+
+
+def _expand_braces(path: str) -> list[str]:
+    found = re.fullmatch(r"(.*?)\{(.*?)\}(.*)", path)
+    return [found[1] + word + found[3] for word in found[2].split(",")] if found else [path]
+
+
+def test_the_test_paths_in_ci_scripts_and_settings_exist() -> None:
+    files = [path for path in (ROOT / ".ci").iterdir() if path.is_file()]
+    files += [*ROOT.glob(".github/workflows/*"), ROOT / "mkdocs.yml", ROOT / "CONTRIBUTING.md", ROOT / "tests/unit.txt"]
+    named = {
+        path.rstrip(".,") for file in files for path in re.findall(r"(?<!-)tests/[a-z_/.{},0-9]+", file.read_text())
+    }
+    paths = {path for each in named for path in _expand_braces(each) if "/peers/" not in path}  # installed by CI
+    assert len(paths) > 70
+    assert sorted(path for path in paths if not (ROOT / path).exists()) == []
+
+
+@pytest.mark.parametrize(
+    ("changed", "folders"),
+    [
+        ("src/factorywager/addons/scan/pdf.py", ["tests/addons/scan"]),
+        ("src/factorywager/addons/scan/commands/hooks.py", ["tests/addons/scan"]),
+        ("tests/model/test_ref.py", ["tests/model"]),
+        ("tests/model/deleted/test_old.py", ["tests/model"]),
+        ("src/factorywager/errors.py", []),
+        ("tests/conftest.py", []),
+        ("docs/rules.md", []),
+    ],
+)
+def test_a_changed_file_selects_the_folder_that_mirrors_it(changed: str, folders: list[str]) -> None:
+    assert changes.find_test_folders(ROOT, [changed]) == {ROOT / folder for folder in folders}
+
+
+def test_changed_folders_come_first_and_the_order_is_otherwise_kept() -> None:
+    def order(*first: str) -> list[Path]:
+        items = [SimpleNamespace(path=Path(folder, f"test_{n}.py")) for folder in ("a", "b/c", "bb") for n in range(5)]
+        repeats.shuffle(items, 7, set(map(Path, first)))
+        return [item.path for item in items]
+
+    changed = [path for path in order() if path.parts[0] == "b"]
+    assert order("b") == changed + [path for path in order() if path not in changed] != order()
+
+
+def _commit(repository: Path) -> None:
+    git, *_ = require("git")
+    identity = ("-c", "user.name=Example", "-c", "user.email=user@example.com")
+    for arguments in (["init"], ["add", "."], ["commit", "--allow-empty", "-m", "Change"]):
+        subprocess.run([git, *identity, *arguments], cwd=repository, capture_output=True, timeout=60, check=True)
+
+
+@pytest.mark.external
+def test_no_file_counts_as_changed_without_enough_history(tmp_path: Path) -> None:
+    assert changes.list_changed_files(tmp_path, "HEAD~1") == []
+    (tmp_path / "old.py").touch()
+    _commit(tmp_path)
+    assert changes.list_changed_files(tmp_path, "HEAD~1") == []
+    (tmp_path / "new.py").touch()
+    _commit(tmp_path)
+    (tmp_path / "old.py").write_text("not committed")
+    assert changes.list_changed_files(tmp_path, "HEAD~1") == ["new.py"]
+
+
+@pytest.fixture
+def checkout(tmp_path: Path) -> Path:
+    """The real `.ci/full`, with stages that run the shell code in the ignored file `stage.log`."""
+    for name in (".ci/run", ".ci/databases", ".ci/versions", ".ci/lowest", ".ci/coverage", ".venv/bin/python"):
+        script = tmp_path / name
+        script.parent.mkdir(parents=True, exist_ok=True)
+        script.write_text("#!/bin/sh\n. ./stage.log\n")
+        script.chmod(0o755)
+    for name in (".ci/full", ".gitignore"):
+        shutil.copy(ROOT / name, tmp_path / name)
+    _commit(tmp_path)
+    return tmp_path
+
+
+def _run_full(checkout: Path, *arguments: str, stage: str = "true") -> int:
+    (checkout / "stage.log").write_text(stage)
+    return subprocess.run([checkout / ".ci/full", *arguments], timeout=60, check=False).returncode
+
+
+def _read_results(checkout: Path) -> list[str]:
+    return [" ".join(line.split()[1:3]) for line in (checkout / ".ci/results").read_text().splitlines()]
+
+
+@pytest.mark.external
+def test_full_status_needs_every_stage_to_pass_on_this_commit(checkout: Path) -> None:
+    assert _run_full(checkout, "status") == 1
+    assert _run_full(checkout, *STAGES[:-1]) == 0
+    assert _run_full(checkout, "status") == 1
+    assert _run_full(checkout, STAGES[-1]) == 0
+    assert _run_full(checkout, "status") == 0
+    _commit(checkout)
+    assert _run_full(checkout, "status") == 1
+
+
+@pytest.mark.long
+def test_full_stops_at_a_failure_which_replaces_an_earlier_pass(checkout: Path) -> None:
+    assert _run_full(checkout) == 0
+    assert _run_full(checkout, "run", "mistyped") == 2
+    assert _run_full(checkout, "long", "lowest", stage="test $0 != .ci/databases") == 1
+    assert _read_results(checkout) == [*(f"{stage} passed" for stage in STAGES), "long failed"]
+    assert _run_full(checkout, "status") == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_changed_before", [True, False])
+def test_full_does_not_count_a_run_with_uncommitted_changes(checkout: Path, is_changed_before: bool) -> None:
+    assert _run_full(checkout, *STAGES[1:]) == 0
+    if is_changed_before:
+        (checkout / "new.py").touch()
+    assert _run_full(checkout, "run", stage="touch new.py") == 0
+    assert _run_full(checkout, "status") == 1
+    (checkout / "new.py").unlink()
+    assert _run_full(checkout, "status") == 1
