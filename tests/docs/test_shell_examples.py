@@ -78,6 +78,8 @@ _UNTYPED: Final = {
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",
+    ".venv/bin/python -m pytest": "the same",
+    ".ci/run": "the same",
     'uv tool install ".[cli]"': "installs from an index",
     'uv tool install --reinstall ".[cli]"': "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
