@@ -139,11 +139,10 @@ def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) ->
     from ...system.supervision.named_pipe import NamedPipe
 
     main, ended, lost = get_ident(), Event(), Event()
-    reported: set[str] = set()  # remarks about values
 
     def serve() -> None:
         try:
-            _accept_readers(session, options, pipe, reported)
+            _accept_readers(session, options, pipe, served.remarks)
         finally:
             if not ended.is_set():  # the process that waits for readers was killed, or has failed
                 lost.set()
@@ -154,7 +153,6 @@ def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) ->
         with _allow_prompts(session, awaited):
             served = _take_snapshot(session, options)  # a mistake is reported here, not to the first reader
         _announce(session, options, served)
-        reported.update(served.remarks)
         Thread(target=serve, daemon=True).start()
         signal.sigwait(awaited)
         if lost.is_set():  # the next reader would wait for ever
@@ -173,7 +171,7 @@ def _announce(session: Session, options: Options, served: _Snapshot) -> None:
         session.output.note(f"the file is empty: {explain_empty_export(current.project(session).manifest)}")
 
 
-def _accept_readers(session: Session, options: Options, pipe: NamedPipe, reported: set[str]) -> None:
+def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announced: Sequence[str]) -> None:
     """On a thread: answer one reader after the other."""
     from threading import Thread
 
@@ -191,9 +189,8 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, reporte
         try:
             text, remarks, _ = _take_snapshot(session, options)
             for remark in remarks:
-                if remark not in reported:
-                    reported.add(remark)
-                    session.output.warning(remark)
+                if remark not in announced:
+                    session.output.warning(remark)  # which skips repeats
         except FactoryWagerError as error:
             session.output.failure(
                 f"cannot provide values to a process that opened {options.path}: {error}", error.hint
