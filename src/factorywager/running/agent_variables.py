@@ -18,6 +18,7 @@ from typing import Final
 
 from ..errors import CorruptError
 from ..model.settings import BROKER_ENV, WITHHELD
+from ..system.proc_stat import read_proc_stat
 
 _MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
 
@@ -75,8 +76,7 @@ def read_agent_environment(parent: int) -> dict[str, str]:
     try:
         own = os.fstat(0)
         while _shares_input(parent, own):
-            with open(f"/proc/{parent}/stat", "rb") as file:
-                parent = int(file.read().rpartition(b")")[2].split()[1])
+            parent = read_proc_stat(parent).parent
     except OSError:
         return {}
     return read_environment(parent)

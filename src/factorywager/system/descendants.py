@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from ..model.named_tuple import NamedTuple
+from .proc_stat import read_proc_stat
 
 # Linux has not enforced RLIMIT_LOCKS since 2.4.25, but every child inherits it. Unlike a variable or a descriptor, it
 # survives `env -i`, closefrom(3), a changed process title and PR_SET_DUMPABLE.
@@ -90,10 +91,10 @@ def list_processes() -> Iterator[ProcessInfo]:
 
 
 def _read_process(pid: int) -> ProcessInfo | None:
-    with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
-        fields = file.read().rpartition(b") ")[2].split()  # proc_pid_stat(5), from the third field on
-        if fields[0] != b"Z" or int(fields[17]) > 1:  # other threads may outlive the first
-            return ProcessInfo(pid, int(fields[1]), int(fields[2]), int(fields[3]), fields[19])
+    with suppress(OSError):
+        status = read_proc_stat(pid)
+        if status.state != "Z" or status.threads > 1:  # other threads may outlive the first
+            return ProcessInfo(pid, status.parent, status.group, status.session, b"%d" % status.started)
     return None
 
 

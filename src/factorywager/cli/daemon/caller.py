@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...model.named_tuple import NamedTuple
 from ...system.files.descriptor import fill_standard_descriptor, read_from
 from ...system.files.reading import read_regular_file
+from ...system.proc_stat import read_proc_stat
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -116,10 +117,10 @@ def adopt_client_context(connection: socket.socket, server_context: tuple[Any, .
         os.environb.setdefault(name, value)  # of two, the first counts, as for the interpreter
     if coerced is not None:
         os.environb[b"LC_CTYPE"] = coerced
-    parent, group = map(int, read_proc_file(f"{proc_directory}/stat").rpartition(b")")[2].split()[1:3])
-    if group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
+    status = read_proc_stat(pid)
+    if status.group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
         os.setpgid(0, 0)
     arguments = read_proc_file(f"{proc_directory}/cmdline").split(b"\0")[1:-1]
     if select.select([process], [], [], 0)[0]:
         raise ProcessLookupError  # its number may be another process's
-    return ClientProcess(parent, [os.fsdecode(each) for each in (request[len(proof) :], *arguments)])
+    return ClientProcess(status.parent, [os.fsdecode(each) for each in (request[len(proof) :], *arguments)])

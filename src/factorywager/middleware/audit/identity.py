@@ -9,10 +9,11 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from ...stores.host_environment import detect_host_environments
 from ...system.files.reading import read_regular_file
+from ...system.proc_stat import ProcStat, read_proc_stat
 
 _MAX_PARENTS: Final = 8
 _MAX_READ: Final = 4096  # bytes of a file of /proc
@@ -20,15 +21,6 @@ _UNSET_LOGIN_UID: Final = 2**32 - 1  # proc(5): the login user of a process that
 
 # Which run of which CI system this is, in the variables that GitHub, GitLab and Jenkins document.
 _CI: Final = ("GITHUB_REPOSITORY", "GITHUB_RUN_ID", "GITHUB_ACTOR", "CI_PROJECT_PATH", "CI_JOB_ID", "BUILD_TAG")
-
-
-class _Process(NamedTuple):
-    """Facts about a process, from proc(5); ``started``: in clock ticks since the system began."""
-
-    name: str
-    parent: int
-    session: int
-    started: int
 
 
 def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
@@ -51,7 +43,7 @@ def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, A
     return {name: value for name, value in found.items() if value not in (None, "", [], {})}
 
 
-def _parents(process: _Process | None) -> list[str]:
+def _parents(process: ProcStat | None) -> list[str]:
     """The names of the programs above this one, up to the one that leads the session."""
     names: list[str] = []
     while process is not None and process.parent > 0 and len(names) < _MAX_PARENTS:
@@ -65,11 +57,11 @@ def _parents(process: _Process | None) -> list[str]:
     return names
 
 
-def _process(number: int) -> _Process | None:
-    text = _text(f"/proc/{number}/stat")
-    name, found, rest = text.partition(" (")[2].rpartition(") ")  # the name itself may have brackets and spaces
-    fields = rest.split()
-    return _Process(name, int(fields[1]), int(fields[3]), int(fields[19])) if found else None
+def _process(number: int) -> ProcStat | None:
+    try:
+        return read_proc_stat(number)
+    except OSError:
+        return None
 
 
 def _login() -> int | None:

@@ -17,6 +17,7 @@ from typing import Final
 from ...errors import CanceledError, StoreError
 from ...flow import Deadline
 from ..files.lock import FileLock
+from ..proc_stat import read_proc_stat
 
 _PAUSE: Final = 0.05  # seconds between attempts: flock(2) has no timeout
 _MAX_STOPPED_ATTEMPTS: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant
@@ -80,7 +81,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
 
 
 def _is_stopped(pid: str) -> bool:
-    """Return whether Linux reports a process as stopped; see proc_pid_stat(5)."""
-    with suppress(OSError, ValueError), open(f"/proc/{int(pid)}/stat", "rb") as file:
-        return file.read().rpartition(b") ")[2][:1] in (b"T", b"t")
+    """Return whether Linux reports a process as stopped."""
+    with suppress(OSError, ValueError):
+        return read_proc_stat(int(pid)).state in ("T", "t")
     return False

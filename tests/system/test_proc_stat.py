@@ -1,0 +1,30 @@
+"""Reading /proc/PID/stat."""
+
+from __future__ import annotations
+
+import os
+import sys
+
+import pytest
+
+from factorywager.system import proc_stat
+from factorywager.system.proc_stat import ProcStat, read_proc_stat
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the file")
+def test_the_fields_agree_with_the_system_calls() -> None:
+    status = read_proc_stat(os.getpid())
+    assert (status.parent, status.group, status.session) == (os.getppid(), os.getpgid(0), os.getsid(0))
+
+
+def test_a_name_may_look_like_further_fields(monkeypatch: pytest.MonkeyPatch) -> None:
+    line = b"7 (a) Z 1 (b\xff) S " + b" ".join(b"%d" % number for number in range(4, 53)) + b"\n"
+    monkeypatch.setattr(proc_stat, "read_regular_file", lambda *_: line)
+    assert read_proc_stat(7) == ProcStat("a) Z 1 (b\N{REPLACEMENT CHARACTER}", "S", 4, 5, 6, 20, 22)
+
+
+@pytest.mark.parametrize("line", [b"", b"7 (a) S 1 2", b"7 (a) S" + b" x" * 50])
+def test_another_format_is_an_os_error(line: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(proc_stat, "read_regular_file", lambda *_: line)
+    with pytest.raises(OSError, match="cannot parse"):
+        read_proc_stat(7)
