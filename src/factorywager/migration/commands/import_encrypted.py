@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
-from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
 from ...model.plurals import format_count
@@ -23,7 +22,8 @@ from ..importing.finding import find_owner, is_app, locate_file
 from ..importing.targets import find_project, find_target
 from ..transaction import MigrationProgress
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_replaced, describe_step, format_run, name_store
+from .import_report import describe_replaced, format_run, name_store
+from .migrated_document import build_migrated, describe_step
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -163,27 +163,21 @@ def _name_files(sources: Sequence[ValueFile]) -> str:
 def _make_document(
     session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Migrated:
-    journals = [job_progress.journal for job_progress in job_progresses if job_progress.journal is not None]
-    document = {
-        "source": sources[0].given if len(sources) == 1 else None,
-        "service": next((job.service for job in plan.jobs.values()), plan.target.service),
-        "store": session.store,
-        "dry_run": session.dry_run,
-        "treatment": "keep",
-        "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
-        "files": [
-            {"file": each.given, "format": each.format and each.format.name, "outcome": "kept"} for each in sources
-        ],
-        "entries": [
+    return build_migrated(
+        session,
+        job_progresses,
+        source=sources[0].given if len(sources) == 1 else None,
+        service=next((job.service for job in plan.jobs.values()), plan.target.service),
+        treatment="keep",
+        files=[{"file": each.given, "format": each.format and each.format.name, "outcome": "kept"} for each in sources],
+        entries=[
             describe_step(job_progress, step, "the file's format", dry_run=session.dry_run)
             for job_progress in job_progresses
             if job_progress.plan is not None
             for step in job_progress.plan.steps
         ],
-        "left": [
+        left=[
             {"file": each.source.given, "variable": each.found.key, "line": None, "looks_like": None, "why": each.why}
             for each in plan.skipped
         ],
-        "starts": [],
-    }
-    return cast("Migrated", document)
+    )

@@ -6,14 +6,13 @@ import os
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, Final, Protocol, cast
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from ...cli.output import adapt_program_name
 from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
-from ...cli.times import format_iso_seconds
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.plurals import format_count
@@ -30,7 +29,8 @@ from ..migrations import Migrator
 from ..transaction import MigrationProgress
 from . import migrate
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_step, name_store
+from .import_report import name_store
+from .migrated_document import build_migrated, describe_step
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -177,16 +177,14 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
 
 
 def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: Sequence[MigrationProgress]) -> Migrated:
-    journals = [job_progress.journal for job_progress in job_progresses if job_progress.journal is not None]
     changed = {path for job_progress in job_progresses for path in job_progress.changed}
-    document = {
-        "source": plans[0].config.given if len(plans) == 1 else None,
-        "service": plans[0].service,
-        "store": session.store,
-        "dry_run": session.dry_run,
-        "treatment": "replace",
-        "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
-        "files": [
+    return build_migrated(
+        session,
+        job_progresses,
+        source=plans[0].config.given if len(plans) == 1 else None,
+        service=plans[0].service,
+        treatment="replace",
+        files=[
             {
                 "file": plan.config.given,
                 "format": "toml" if plan.config.is_toml else "json",
@@ -194,13 +192,13 @@ def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: S
             }
             for plan in plans
         ],
-        "entries": [
+        entries=[
             describe_step(job_progress, step, token.reason, dry_run=session.dry_run)
             for plan, job_progress in zip((plan for plan in plans if plan.job is not None), job_progresses, strict=True)
             if job_progress.plan is not None
             for token, step in zip(plan.moved, job_progress.plan.steps, strict=True)
         ],
-        "left": [
+        left=[
             {
                 "file": plan.config.given,
                 "variable": token.label,
@@ -211,6 +209,4 @@ def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: S
             for plan in plans
             for token in plan.left
         ],
-        "starts": [],
-    }
-    return cast("Migrated", document)
+    )

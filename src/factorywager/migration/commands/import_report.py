@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
-from ...cli.times import format_iso_seconds
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import FoundValue
@@ -18,7 +17,6 @@ from ...model.plurals import format_count
 from ...model.ref import describe_store, escape_text
 from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.layout import DotenvLayout
-from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
@@ -31,6 +29,7 @@ from ..start_command import find_start_command
 from ..transaction import MigrationProgress
 from ..unparsed import find_unparsed_secrets
 from .labels import describe_skip
+from .migrated_document import build_migrated, describe_step
 
 if TYPE_CHECKING:
     from ...cli.options import DryRunOptions
@@ -39,12 +38,10 @@ if TYPE_CHECKING:
     from ..importing.gathering import ImportInput
     from ..importing.planning import FolderPlan
     from ..migrations import MigrationJob
-    from ..plan import MigrationStep
     from .documents import Migrated
 
 _MAX_FILES: Final = 8  # files in a hint
 _WIDTH: Final = 80  # columns of a usual terminal
-_OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
 _EXPLANATIONS: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
     STRAY_SECRET: "a comment or command there seems to contain a secret; remove it by hand",
@@ -223,7 +220,6 @@ class ImportReport:
     def _build_document(self) -> Migrated:
         files = self._gathered.files
         changed = {path for job_progress in self.job_progresses for path in job_progress.changed}
-        journals = [job_progress.journal for job_progress in self.job_progresses if job_progress.journal is not None]
         reasons = {(id(move.file.source), move.found.key): move.reason for move in self._moved}
         steps = [
             (job_progress, step)
@@ -231,22 +227,21 @@ class ImportReport:
             if job_progress.plan is not None
             for step in job_progress.plan.steps
         ]
-        document = {
-            "source": files[0].shown if len(files) == 1 else None,
-            "service": self.batch.jobs[0].service if self.batch.jobs else self.batch.root.service,
-            "store": self._session.store,
-            "dry_run": self._dry_run,
-            "treatment": "replace",
-            "undo_until": format_iso_seconds(journals[0].undo_until) if journals else None,
-            "files": [
+        return build_migrated(
+            self._session,
+            self.job_progresses,
+            source=files[0].shown if len(files) == 1 else None,
+            service=self.batch.jobs[0].service if self.batch.jobs else self.batch.root.service,
+            treatment="replace",
+            files=[
                 {"file": file, "format": "dotenv", "outcome": "replaced" if path in changed else "kept"}
                 for path, file in {step.source.path: step.source.given for _, step in steps}.items()
             ],
-            "entries": [
+            entries=[
                 describe_step(job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
                 for job_progress, step in steps
             ],
-            "left": [
+            left=[
                 {
                     "file": each.file.shown,
                     "variable": each.name,
@@ -256,9 +251,7 @@ class ImportReport:
                 }
                 for each in self._left
             ],
-            "starts": [],
-        }
-        return cast("Migrated", document)
+        )
 
 
 def describe_replaced(
@@ -274,22 +267,6 @@ def describe_replaced(
     if names:
         verb = "Would replace" if dry_run else "Replaced"
         yield f"{verb} the stored value of {join_names(names)}, for every checkout of this project."
-
-
-def describe_step(
-    job_progress: MigrationProgress, step: MigrationStep, reason: str | None, *, dry_run: bool
-) -> dict[str, Any]:
-    """One of the ``entries`` of the document."""
-    outcome: str = step.state if step.state != "new" or dry_run else "not-written"
-    return {
-        "file": step.source.given,
-        "variable": step.found.key,
-        "name": step.name,
-        "line": step.found.line,
-        "fingerprint": step.fingerprint[:SHOWN_DIGITS],
-        "looks_like": reason,
-        "outcome": _OUTCOMES[step.state] if step.name in job_progress.stored and step.writes else outcome,
-    }
 
 
 def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandidate]:

@@ -5,12 +5,11 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.project import current
 from ...cli.results import Result, Table
 from ...cli.statuses import EXIT_FOUND
-from ...cli.times import format_iso_seconds
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...model.shell import quote_argument
@@ -23,6 +22,7 @@ from ..runs import belongs_to_folder, get_real_cwd
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
 from .labels import describe_kind, describe_skip
+from .migrated_document import build_migrated, describe_step, find_outcome
 from .readers import warn_of_readers
 from .starts import StartAdvice
 
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from .choice import MigrateChoice
     from .documents import Migrated
 
-_OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
 _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}
 
 _UNREMARKABLE: Final = ("configuration", "empty", "not taken", "--except")
@@ -264,25 +263,15 @@ class MigrateReport:
             words.append(f"--store {quote_argument(self._session.options.store)}")
         return " ".join(words)
 
-    def _find_outcome(self, step: MigrationStep) -> str:
-        if step.name in self.progress.stored and step.writes:
-            return _OUTCOMES[step.state]
-        if step.state != "new":
-            return step.state
-        return "new" if self._dry_run else "not-written"
-
     def _build_document(self, steps: Sequence[MigrationStep]) -> Migrated:
         files = [source for source in self._sources if source.given is not None]
-        document = {
-            "source": files[0].given if len(files) == 1 else self._only_given(),
-            "service": self._choice.service,
-            "store": self._session.store,
-            "dry_run": self._dry_run,
-            "treatment": str(self._treatment),
-            "undo_until": None
-            if self.progress.journal is None
-            else format_iso_seconds(self.progress.journal.undo_until),
-            "files": [
+        return build_migrated(
+            self._session,
+            [self.progress],
+            source=files[0].given if len(files) == 1 else self._only_given(),
+            service=self._choice.service,
+            treatment=str(self._treatment),
+            files=[
                 {
                     "file": source.given,
                     "format": None if source.format is None else source.format.name.partition(":")[0],
@@ -290,19 +279,11 @@ class MigrateReport:
                 }
                 for source in files
             ],
-            "entries": [
-                {
-                    "file": step.source.given,
-                    "variable": step.found.key,
-                    "name": step.name,
-                    "line": step.found.line,
-                    "fingerprint": step.fingerprint[:SHOWN_DIGITS],
-                    "looks_like": find_secret_reason(step.source, step.found),
-                    "outcome": self._find_outcome(step),
-                }
+            entries=[
+                describe_step(self.progress, step, find_secret_reason(step.source, step.found), dry_run=self._dry_run)
                 for step in steps
             ],
-            "left": [
+            left=[
                 {
                     "file": one.source.given,
                     "variable": one.found.key,
@@ -312,9 +293,8 @@ class MigrateReport:
                 }
                 for one in self._left
             ],
-            "starts": [each for start_advice in self._start_advice for each in start_advice.document()],
-        }
-        return cast("Migrated", document)
+            starts=[each for start_advice in self._start_advice for each in start_advice.document()],
+        )
 
     def _only_given(self) -> str | None:
         return self._given[0] if self._given is not None and len(self._given) == 1 else None
@@ -326,7 +306,7 @@ class MigrateReport:
         if self._dry_run:
             columns["LOOKS LIKE"] = [_describe_step_kind(step) for step in steps]
             columns["FINGERPRINT"] = [step.fingerprint[:SHOWN_DIGITS] for step in steps]
-        columns["OUTCOME"] = [self._find_outcome(step) for step in steps]
+        columns["OUTCOME"] = [find_outcome(self.progress, step, dry_run=self._dry_run) for step in steps]
         return Table(list(columns), list(zip(*columns.values(), strict=True)), spare=("FINGERPRINT",))
 
 

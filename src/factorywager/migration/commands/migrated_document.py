@@ -1,0 +1,68 @@
+"""Build the JSON document that `migrate` and each kind of `import` print."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from ...cli.times import format_iso_seconds
+from ...records.fingerprints import SHOWN_DIGITS
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ..plan import MigrationStep
+    from ..transaction import MigrationProgress
+    from .documents import Migrated
+
+_OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
+
+
+def build_migrated(
+    session: Session,
+    progresses: Iterable[MigrationProgress],
+    *,
+    source: str | None,
+    service: str,
+    treatment: str,
+    files: Iterable[Mapping[str, Any]],
+    entries: Iterable[Mapping[str, Any]],
+    left: Iterable[Mapping[str, Any]],
+    starts: Iterable[Mapping[str, Any]] = (),
+) -> Migrated:
+    """Return the document for one or more migrations.  The keyword arguments are keys of `Migrated`."""
+    journal = next((each.journal for each in progresses if each.journal is not None), None)
+    document = {
+        "source": source,
+        "service": service,
+        "store": session.store,
+        "dry_run": session.dry_run,
+        "treatment": treatment,
+        "undo_until": None if journal is None else format_iso_seconds(journal.undo_until),
+        "files": list(files),
+        "entries": list(entries),
+        "left": list(left),
+        "starts": list(starts),
+    }
+    return cast("Migrated", document)
+
+
+def describe_step(
+    progress: MigrationProgress, step: MigrationStep, reason: str | None, *, dry_run: bool
+) -> dict[str, Any]:
+    """Return one of the document's ``entries``."""
+    return {
+        "file": step.source.given,
+        "variable": step.found.key,
+        "name": step.name,
+        "line": step.found.line,
+        "fingerprint": step.fingerprint[:SHOWN_DIGITS],
+        "looks_like": reason,
+        "outcome": find_outcome(progress, step, dry_run=dry_run),
+    }
+
+
+def find_outcome(progress: MigrationProgress, step: MigrationStep, *, dry_run: bool) -> str:
+    """Return what happened to one value, as in `MigratedEntry`."""
+    if step.name in progress.stored and step.writes:
+        return _OUTCOMES[step.state]
+    return step.state if step.state != "new" or dry_run else "not-written"
