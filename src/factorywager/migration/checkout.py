@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
-from ..project.location import MANIFEST_NAME
+from ..project.location import MANIFEST_NAME, is_within
 from ..project.manifest_file import find_manifest_in
 from ..system.repositories import find_worktree_root, list_search_path, resolve_git_file
 from . import drafts
@@ -59,7 +59,9 @@ def find_checkout(start: str) -> Checkout:
             members |= new
             waiting += new.values()
     home = next((folder for folder in above if folder in projects), start)
-    return Checkout(home, projects, [*dict.fromkeys([home, *(one for one in members.values() if is_below(one, home))])])
+    return Checkout(
+        home, projects, [*dict.fromkeys([home, *(one for one in members.values() if is_within(one, home))])]
+    )
 
 
 def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
@@ -81,11 +83,6 @@ def open_resolver(operations: Operations, project: Project) -> Resolver:
     environment = {name: value for name, value in os.environ.items() if name not in project.manifest.declarations}
     allowed = partial(Trust().is_allowed, project)
     return Resolver(project, operations, environment=environment, timeout=operations.timeout, allowed=allowed)
-
-
-def is_below(path: str, folder: str) -> bool:
-    """Whether a path is a folder, or in it."""
-    return os.path.join(path, "").startswith(os.path.join(folder, ""))
 
 
 def find_worktree_users(journal: Journal[FileNote]) -> dict[str, str]:

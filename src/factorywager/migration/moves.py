@@ -12,12 +12,13 @@ from pathlib import PurePath
 
 from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
+from ..project.location import is_within
 from ..project.migrated import notes
 from ..project.migrated.notes import FileNote, FileTreatment
 from ..records.journal import Journal
 from ..system.repositories import list_search_path
 from . import drafts
-from .checkout import Checkout, is_below
+from .checkout import Checkout
 from .runs import belongs_to_folder
 
 
@@ -46,7 +47,7 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
         folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
     def is_inside(journal: Journal[FileNote]) -> bool:
-        return any(is_below(path, folders[0]) for path in notes.list_paths(journal))
+        return any(is_within(path, folders[0]) for path in notes.list_paths(journal))
 
     def is_own(journal: Journal[FileNote]) -> bool:
         first = journal.items[0]
@@ -76,7 +77,7 @@ def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
             target = os.path.normpath(os.path.join(new, os.path.relpath(path, old)))
         except ValueError:  # on another drive
             continue
-        if is_below(path, old) or (os.path.lexists(target) and not os.path.lexists(path)):
+        if is_within(path, old) or (os.path.lexists(target) and not os.path.lexists(path)):
             move[path] = target
     return move
 

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ..flow import Flow, Work
 from ..model import Secret
+from ..project.location import is_within
 from ..project.migrated import notes
 from . import drafts
 from .attachments import save_move
-from .checkout import is_below
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ def _find_heir(
     """The next migration of the same import with files that this manifest applies to; it takes the manifest over."""
     batch, folder = journal.items[0].batch, os.path.dirname(file.path)
     later = [one for one in journals if batch and one.items[0].batch == batch and one.identity > journal.identity]
-    return next((one for one in later if any(is_below(path, folder) for path in notes.list_paths(one))), None)
+    return next((one for one in later if any(is_within(path, folder) for path in notes.list_paths(one))), None)
 
 
 def _simulate_undo(file: ManifestChange, dry_run_state: DryRunState) -> _Outcome:

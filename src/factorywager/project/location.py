@@ -139,3 +139,8 @@ def _may_have_tool_table(path: str) -> bool:
     except OSError:
         return True  # a link, or unreadable: reading the manifest reports it
     return _TABLE in text or len(text) == _MAX_BYTES
+
+
+def is_within(path: str, folder: str) -> bool:
+    """Whether a path is this folder or lies below it.  Both must be absolute and normalized; links are not followed."""
+    return path == folder or path.startswith(folder.rstrip(os.sep) + os.sep)

@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError, PlatformError
 from ...model.home import user_home
-from ...project.location import get_current_directory
+from ...project.location import get_current_directory, is_within
 from ...system.launch import Program
 from ...system.processes import find_program
 from ..broker.environment import LOOPBACK_NO_PROXY
 from ..broker.hosts import list_allowed_hosts, list_loopback_ports
 from .agent_files import hide_agent_servers, share_agent_files
-from .mounts import Mounts, contains_path
+from .mounts import Mounts
 from .network import mount_network_files, summarize_network
 from .private_network import PrivateNetwork
 from .system import list_system_mounts
@@ -100,7 +100,7 @@ class Sandbox:
         from .project import Workspace  # a run without a sandbox imports this package for `manifests`
 
         home = os.path.realpath(user_home() or "/")
-        if contains_path(project.root, home):
+        if is_within(home, project.root):
             raise ArgumentValueError(
                 f"cannot sandbox the project in {project.root}: it contains your whole home directory",
                 hint="move the project to its own directory, or run without --contain",

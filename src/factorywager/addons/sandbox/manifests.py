@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING, Final
 from ...errors import AccessDeniedError
 from ...model.digests import sha256
 from ...model.home import state_directory
-from ...project.location import PYPROJECT, get_current_directory
+from ...project.location import PYPROJECT, get_current_directory, is_within
 from ...project.trust import Trust
-from .mounts import contains_path
 from .state import SharedState, locate_state, read_record
 from .untrusted import read_file
 
@@ -72,7 +71,7 @@ def _was_changed(project: Project) -> bool:
         record = read_record(locate_state(top, STATE_KIND))
         known = {**dict.fromkeys(paths), **record[START_HASHES]} if START_HASHES in record else {}
         known |= record.get(ORIGINAL_HASHES, {})
-        if any(path in known and contains_path(top, path) and hash_file(path) != known[path] for path in paths):
+        if any(path in known and is_within(path, top) and hash_file(path) != known[path] for path in paths):
             return True
         top = os.path.dirname(top)
     return False

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from ...errors import ArgumentValueError
 from ...model.home import cache_directory, config_directory, data_home, default_home, state_directory, user_home
+from ...project.location import is_within
 
 
 class Mounts:
@@ -45,8 +46,8 @@ class Mounts:
             real = os.path.realpath(path)
             if (
                 not os.path.isabs(path)
-                or contains_path(real, home)
-                or any(contains_path(each, real) for each in list_private_directories())
+                or is_within(home, real)
+                or any(is_within(real, each) for each in list_private_directories())
             ):
                 raise ArgumentValueError(
                     f"cannot share {path} with the sandbox: it is a relative path, or would expose your whole home "
@@ -98,14 +99,14 @@ class Mounts:
         if above is None or (kind := self._mounts[above][0]) == "--tmpfs":
             return
         parent = os.path.dirname(path)
-        while contains_path(above, parent) and parent != above:
+        while is_within(parent, above) and parent != above:
             self._mounts.setdefault(parent, (kind, parent, parent))
             parent = os.path.dirname(parent)
         self._mounts[path] = mount
 
     def find_mount(self, path: str) -> str | None:
         """The nearest mount that has a path."""
-        found = [each for each, mount in self._mounts.items() if mount[0] != "--symlink" and contains_path(each, path)]
+        found = [each for each, mount in self._mounts.items() if mount[0] != "--symlink" and is_within(path, each)]
         return max(found, key=len, default=None)
 
     def hide_private_directories(self) -> None:
@@ -136,7 +137,3 @@ def ensure_directory(path: str) -> bool:
     with suppress(OSError):  # what its user cannot make, the command cannot either
         os.makedirs(path, 0o700, exist_ok=True)
     return os.path.isdir(path)
-
-
-def contains_path(directory: str, path: str) -> bool:
-    return path == directory or path.startswith(f"{directory.rstrip('/')}/")

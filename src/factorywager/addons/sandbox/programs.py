@@ -18,11 +18,11 @@ from typing import Final
 
 from ...model.home import user_home
 from ...model.named_tuple import NamedTuple
-from ...project.location import get_current_directory
+from ...project.location import get_current_directory, is_within
 from ...system.files.reading import read_regular_file
 from ...system.processes import IMPORT_PATH
 from .installations import InstallationFinder, is_project, list_companions, list_names, match_paths
-from .mounts import contains_path, list_private_directories
+from .mounts import list_private_directories
 from .redaction import has_secret
 from .system import SYSTEM_PREFIXES
 
@@ -243,7 +243,7 @@ class ProgramSearch:
         if directory not in self._projects:
             # ~/.nvm, ~/.pyenv and Homebrew are git repositories too
             is_tool = directory.startswith((f"{self._home}/.", *SYSTEM_PREFIXES)) or "linuxbrew/" in directory
-            above = [each for each in _list_upward(directory) if not contains_path(each, self._home)]
+            above = [each for each in _list_upward(directory) if not is_within(self._home, each)]
             self._projects[directory] = not is_tool and any(map(is_project, above))
         return self._projects[directory]
 

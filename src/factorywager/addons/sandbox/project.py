@@ -8,6 +8,7 @@ from functools import partial
 
 from ...errors import FactoryWagerError, PlatformError
 from ...model.home import state_directory, user_home
+from ...project.location import is_within
 from . import manifests
 from .git.config import GitRunner, GitSettings, find_git, format_path, format_paths
 from .git.layout import find_repository, list_git_directories
@@ -22,7 +23,7 @@ from .git.user_config import (
     sync_user_config,
 )
 from .git.worktrees import keep_worktrees, show_worktrees
-from .mounts import Mounts, contains_path
+from .mounts import Mounts
 from .state import SharedState
 from .storage import SandboxStorage
 from .tree import ScannedTree, scan_tree
@@ -57,7 +58,7 @@ class Workspace:
         self.hidden: list[str] = []
         self._is_started = False
         mounts.bind(self._top)
-        if self._repository and not contains_path(self._top, self._repository.common):
+        if self._repository and not is_within(self._repository.common, self._top):
             mounts.bind(self._repository.common)
 
     def protect(self) -> None:
@@ -70,17 +71,17 @@ class Workspace:
         mounts = self._mounts
         shared = [path for path in mounts.list_writable() if os.path.isdir(path)]
         for path in self._files:
-            if not contains_path(self._top, path):
+            if not is_within(path, self._top):
                 mounts.protect(path)
         for path in shared:
-            if not contains_path(self._top, path):
+            if not is_within(path, self._top):
                 mounts.protect(f"{path}/.envrc")
             if self._git is None or not os.path.isdir(f"{path}/.git"):
                 mounts.protect(f"{path}/.git")
             elif os.path.islink(f"{path}/.git"):
                 mounts.pin_link(f"{path}/.git")
         candidates = [each for path in shared for each in (path, f"{path}/.git") if "HEAD" in list_names(each)]
-        self._roots += sorted({each for each in candidates if not contains_path(self._top, each)})
+        self._roots += sorted({each for each in candidates if not is_within(each, self._top)})
         self._policy = GitConfigPolicy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])
         try:
             with self._state.update(running=True):
@@ -196,7 +197,7 @@ class Workspace:
     def _hash_files(self, paths: Iterable[str]) -> dict[str, str | None]:
         folders = self._state.record.get("hook directories", ())
         hooks = [f"{each}/{name}" for each in folders for name in list_names(os.path.realpath(each))]
-        return {path: manifests.hash_file(path) for path in [*paths, *hooks] if contains_path(self._top, path)}
+        return {path: manifests.hash_file(path) for path in [*paths, *hooks] if is_within(path, self._top)}
 
     def _find_git_files(
         self, settings: Sequence[tuple[str, str, str]], git_directories: Sequence[str]
@@ -218,7 +219,7 @@ class Workspace:
                     folders.append(os.path.dirname(path))
             elif key.startswith(("include.", "includeif.")):
                 files.append(path := os.path.realpath(os.path.join(os.path.dirname(origin), os.path.expanduser(value))))
-                if any(contains_path(each, path) for each in git_directories):
+                if any(is_within(path, each) for each in git_directories):
                     self._mounts.protect(path)
         return folders, files
 
@@ -239,6 +240,6 @@ class Workspace:
         listed = git.run(*words, directory=self._top, environment=select_environment()).output
         for name in os.fsdecode(listed).split("\0")[:-1]:
             path = f"{self._top}/{name}"
-            if not contains_path(self._root, path) and os.path.isfile(path) and not os.path.islink(path):
+            if not is_within(path, self._root) and os.path.isfile(path) and not os.path.islink(path):
                 self._mounts.cover(path, ("--ro-bind", os.devnull, path))
                 self.hidden.append(path)

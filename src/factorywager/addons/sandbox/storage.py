@@ -15,9 +15,9 @@ from typing import Final
 
 from ...model.digests import sha256
 from ...model.home import user_home
+from ...project.location import is_within
 from ...system.files.writing import write_atomically
 from . import untrusted
-from .mounts import contains_path
 from .state import SharedState
 from .tree import scan_tree
 
@@ -53,7 +53,7 @@ class SandboxStorage:
         self._home = os.path.normpath(user_home() or "/")
         self._persistent = {self._home, os.path.dirname(root)} - {"/", *_TEMPORARY}
         every = {*self._persistent, *_TEMPORARY}
-        self._places = sorted(each for each in every if not any(contains_path(top, each) for top in every - {each}))
+        self._places = sorted(each for each in every if not any(is_within(each, top) for top in every - {each}))
         self._is_attached = False
         self._offers_move = kind != "install"  # what an install script writes there may be an attack
 
@@ -80,8 +80,8 @@ class SandboxStorage:
                 path = mount[-1]
                 if mount[0] == "--tmpfs" and path in _TEMPORARY:
                     continue
-                is_ours = any(contains_path(each, path) for each in self._places)
-                if not is_ours or any(contains_path(each, path) for each in mounted) or self._prepare_mount(mount):
+                is_ours = any(is_within(path, each) for each in self._places)
+                if not is_ours or any(is_within(path, each) for each in mounted) or self._prepare_mount(mount):
                     words += mount
                 if mount[0] != "--dir":
                     mounted.append(path)
@@ -230,7 +230,7 @@ class SandboxStorage:
                 if (
                     path not in worktrees
                     and stat.S_ISDIR(untrusted.read_mode(self.locate(path)))
-                    and (os.path.isdir(path) or any(contains_path(path, each) for each in below))
+                    and (os.path.isdir(path) or any(is_within(each, path) for each in below))
                 ):
                     pending.append(path)
                 else:
@@ -252,7 +252,7 @@ class SandboxStorage:
     def _empty_directory(self, directory: str, kept: Collection[str]) -> None:
         for name in untrusted.list_names(self.locate(directory)):
             path = f"{directory}/{name}"
-            if not any(contains_path(path, each) for each in kept):
+            if not any(is_within(each, path) for each in kept):
                 untrusted.remove_tree(self.locate(path))
             elif path not in kept:
                 self._empty_directory(path, kept)

@@ -9,9 +9,10 @@ from functools import partial
 from typing import Final
 
 from ...model.home import user_home
+from ...project.location import is_within
 from ...system.files.reading import read_regular_file
 from .installations import expand_path, list_settings_below, match_paths
-from .mounts import Mounts, contains_path, list_private_directories
+from .mounts import Mounts, list_private_directories
 from .programs import ProgramSearch, resolve_path
 from .redaction import redact_requirements, redact_settings
 from .system import is_system_path
@@ -87,7 +88,7 @@ def _list_outside_paths(values: Sequence[str], search: ProgramSearch) -> Iterato
         if not (path := word.removeprefix("file://")).startswith("/"):
             continue
         found = resolve_path(path)
-        is_private = contains_path(found.real, home) or any(contains_path(each, found.real) for each in private)
+        is_private = is_within(home, found.real) or any(is_within(found.real, each) for each in private)
         if search.is_trusted(found) and not (is_private or is_system_path(path) or search.is_shared(found.real)):
             yield path
 

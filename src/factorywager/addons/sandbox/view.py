@@ -7,8 +7,9 @@ import os
 from collections.abc import Sequence
 
 from ...model.home import user_home
+from ...project.location import is_within
 from ...system.launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
-from .mounts import Mounts, contains_path
+from .mounts import Mounts
 from .programs import ProgramSearch, find_command, list_needed_files
 from .system import is_system_path, list_tool_files
 from .tool_settings import copy_settings
@@ -37,9 +38,9 @@ class ToolView:
             mounts.add(path, ("--ro-bind-try", path, path))
         self._copies = copy_settings(mounts, search, root, with_inputs=self._with_inputs)
         home = os.path.normpath(user_home() or "/")
-        links = {path: target for path, target in search.links.items() if not contains_path(path, home)}
+        links = {path: target for path, target in search.links.items() if not is_within(home, path)}
         if (real_home := os.path.realpath(home)) != home:  # in the sandbox, these are two directories
-            below = [path for path in (*search.paths, *links, *self._copies) if contains_path(real_home, path)]
+            below = [path for path in (*search.paths, *links, *self._copies) if is_within(path, real_home)]
             links |= {home + path.removeprefix(real_home): path for path in below}
         for path, target in sorted(links.items()):
             if not is_system_path(path) and not path.startswith(("/proc/", "/dev/")):

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError, LockedError
 from ...flow.progress import OnProgress
-from ...project.dotenv.layout import DotenvLayout, is_within
+from ...project.dotenv.layout import DotenvLayout
 from ...project.folder_services import plan_service_record
+from ...project.location import is_within
 from ...project.migrated.notes import FileTreatment
 from ..migrations import MigrationJob, Migrator
 from ..plan import PrecomputedEdit

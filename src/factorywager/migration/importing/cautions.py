@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Final
 
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import find_literal_readers, list_needing_preload
-from ...project.dotenv.layout import DotenvFile, DotenvLayout, is_within
+from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
+from ...project.location import is_within
 from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:

@@ -13,8 +13,8 @@ from ...formats import sops
 from ...model.home import user_home
 from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
-from ...project.dotenv.layout import MAX_DOTENV_BYTES, is_within
-from ...project.location import USUAL_DOTENV
+from ...project.dotenv.layout import MAX_DOTENV_BYTES
+from ...project.location import USUAL_DOTENV, is_within
 from ...project.manifest_file import find_manifest_in
 from ...system.files.reading import read_regular_file
 from ...system.git import read_committed_file

@@ -10,8 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...project import value_files
-from ...project.dotenv.layout import is_within
-from ...project.location import USUAL_DOTENV
+from ...project.location import USUAL_DOTENV, is_within
 from ...system.git import read_committed_file
 from .finding import find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
 from .readers import RepositorySurvey

@@ -11,10 +11,11 @@ from ...model import Ref
 from ...model.reference import format_reference
 from ...project.dotenv.file_names import LOCAL_SUFFIX, parse_mode
 from ...project.dotenv.forms import choose_form
-from ...project.dotenv.layout import DotenvFile, is_within
+from ...project.dotenv.layout import DotenvFile
 from ...project.dotenv.lines import make_reference
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.values import is_sample, list_used_variables
+from ...project.location import is_within
 from ...project.manifest_file import ManifestChange
 from ...system.git import read_committed_file
 from ..drafts import read

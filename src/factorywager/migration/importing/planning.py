@@ -12,11 +12,12 @@ from ...model.reference import format_reference, is_reference
 from ...project.dotenv.defaults import search_setters
 from ...project.dotenv.file_names import is_example
 from ...project.dotenv.forms import FormChoice, choose_form
-from ...project.dotenv.layout import DotenvFile, DotenvLayout, is_within
+from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.values import Expander, collect_dependencies, unquote_template
+from ...project.location import is_within
 from ..plan import read_value_to_store
 from .choosing import ImportCandidate, ImportSelection, list_candidates
 from .entry_names import UNREAD_VALUE, EntryNamer

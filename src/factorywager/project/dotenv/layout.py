@@ -13,6 +13,7 @@ from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
 from ...system.files.descriptor import is_link
 from ...system.files.reading import decode_file_text, read_regular_file
+from ..location import is_within
 from ..manifest.compiled import DEFAULT_PROFILE
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
@@ -42,11 +43,6 @@ _TEST_CONFIG_PREFIXES: Final = (
 def is_searched(folder: str) -> bool:
     """Whether a folder of this name may have the project's own files, unlike dependencies and build output."""
     return folder in _SEARCHED_HIDDEN if folder.startswith(".") else folder not in _NOT_SEARCHED
-
-
-def is_within(path: str, folder: str) -> bool:
-    """Whether a path is this folder or lies below it; both are absolute and normalized."""
-    return path == folder or path.startswith(os.path.join(folder, ""))
 
 
 def read_source(path: str) -> str:

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 from ...errors import BestPracticeWarning, warn
 from ...formats.dotenv import read_values
 from ...system.files.reading import read_regular_file
+from ..location import is_within
 from .delivery import DeliveryRequest, DotenvDelivery
-from .layout import MAX_DOTENV_BYTES, is_within
+from .layout import MAX_DOTENV_BYTES
 from .values import needs_op
 
 if TYPE_CHECKING:

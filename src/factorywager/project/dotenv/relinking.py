@@ -17,8 +17,9 @@ from ...system.files.lock import acquire
 from ...system.files.private import make_directory
 from ...system.files.reading import read_regular_file
 from ...system.git import read_committed_file
+from ..location import is_within
 from ..manifest_file import ManifestChange
-from .layout import MAX_DOTENV_BYTES, is_within
+from .layout import MAX_DOTENV_BYTES
 from .lines import index_lines, make_reference
 from .loaders import TURBO
 

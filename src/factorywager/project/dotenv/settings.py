@@ -11,9 +11,10 @@ from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
+from ..location import is_within
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
-from .layout import MAX_DOTENV_BYTES, is_within
+from .layout import MAX_DOTENV_BYTES
 from .values import Expander, collect_dependencies, needs_op
 
 if TYPE_CHECKING:

@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from ...model.reference import SCHEME
-from .layout import DotenvFile, DotenvLayout, is_within
+from ..location import is_within
+from .layout import DotenvFile, DotenvLayout
 
 if TYPE_CHECKING:
     from .lines import DotenvLine

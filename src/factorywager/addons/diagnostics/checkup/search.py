@@ -20,7 +20,7 @@ from typing import Final, NamedTuple, get_args
 from ....errors import NotFoundError
 from ....flow.progress import OnProgress, Progress
 from ....model.home import user_home
-from ....project.dotenv.layout import is_within
+from ....project.location import is_within
 from ....system.files.descriptor import IN_CLOUD, describe_skip_reason, is_in_cloud, is_link
 from ....system.files.reading import read_regular_file
 from ....system.repositories import find_worktree_root

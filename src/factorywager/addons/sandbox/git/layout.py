@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from typing import NamedTuple
 
+from ....project.location import is_within
 from ....system.repositories import find_worktree_root
-from ..mounts import contains_path
 from ..untrusted import list_names, read_file
 from .config import GitRunner
 
@@ -31,7 +31,7 @@ def find_repository(git: GitRunner, root: str, home: str) -> RepositoryLayout | 
     A ``.git`` file counts only if its target points back, or it could expose any repository on the machine.
     """
     top = find_worktree_root(root)
-    if top is None or contains_path(top, home):  # such as a repository of dotfiles
+    if top is None or is_within(home, top):  # such as a repository of dotfiles
         return None
     entry = f"{top}/.git"
     own = read_pointer(entry) or entry

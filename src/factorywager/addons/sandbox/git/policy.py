@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from ..mounts import contains_path
+from ....project.location import is_within
 from .config import GitSettings
 
 # `*` stands for a subsection. See git-config(1).
@@ -68,7 +68,7 @@ class GitConfigPolicy:
             return None
         path = "/"
         for name in os.path.join(self._searched[0], found[1]).split("/"):
-            is_replaceable = any(contains_path(top, os.path.dirname(path)) for top in self._writable)
+            is_replaceable = any(is_within(os.path.dirname(path), top) for top in self._writable)
             if name == ".." and (is_replaceable or os.path.realpath(path) != path):
                 return None  # after a link, it leads elsewhere
             path = os.path.normpath(os.path.join(path, name))
@@ -82,7 +82,7 @@ class GitConfigPolicy:
             return {*values} <= {"checkout", "rebase", "merge", "none"}
         if kind == "core.worktree":
             paths = [os.path.realpath(os.path.join(git_directory, each)) for each in values]
-            return "/modules/" in git_directory and all(contains_path(self._searched[0], each) for each in paths)
+            return "/modules/" in git_directory and all(is_within(each, self._searched[0]) for each in paths)
         return _ANY_VALUE.fullmatch(kind) is not None
 
     def _is_fixed_path(self, git_directory: str, url: str) -> bool:
@@ -91,10 +91,10 @@ class GitConfigPolicy:
         is_nested = git_directory not in (f"{self._searched[0]}/.git", *self._searched)
         if path is None or (is_nested and not url.startswith(("/", "file:"))):
             return False
-        if os.path.realpath(path) == path and any(contains_path(top, path) for top in self._searched):
+        if os.path.realpath(path) == path and any(is_within(path, top) for top in self._searched):
             return os.path.isfile(f"{path}/HEAD")  # `sweep` checks it, and later sandboxes cannot replace it
         paths = {path, *(os.path.realpath(path + suffix) for suffix in ("", ".git", "/.git"))}  # git tries each
-        return not any(contains_path(top, each) for top in (*self._writable, "/proc", "/dev") for each in paths)
+        return not any(is_within(each, top) for top in (*self._writable, "/proc", "/dev") for each in paths)
 
 
 def _generalize_key(key: str) -> str:

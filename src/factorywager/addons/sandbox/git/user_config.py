@@ -8,8 +8,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from ....formats.classification import find_suspicion
+from ....project.location import is_within
 from .. import untrusted
-from ..mounts import Mounts, contains_path, list_private_directories
+from ..mounts import Mounts, list_private_directories
 from .config import GitRunner, GitSettings, format_commands, format_config, group_settings, list_changes
 
 # Other sections belong to other tools, which keep tokens there, or need a network or keys that the sandbox lacks.
@@ -62,8 +63,8 @@ def show_user_files(mounts: Mounts, config: GitSettings, home: str) -> None:
         for value in named.get(key, [])[-1:]:
             path = os.path.normpath(home + value[1:] if value.startswith("~/") else value)
             real = os.path.realpath(path)
-            is_private = contains_path(real, os.path.realpath(home)) or any(
-                contains_path(real, each) or contains_path(each, real) for each in list_private_directories()
+            is_private = is_within(os.path.realpath(home), real) or any(
+                is_within(each, real) or is_within(real, each) for each in list_private_directories()
             )
             if os.path.isabs(path) and (os.path.isfile(real) or os.path.isdir(real)) and not is_private:
                 mounts.add(path, ("--ro-bind", real, path))

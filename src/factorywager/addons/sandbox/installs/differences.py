@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from ....errors import ArgumentValueError
+from ....project.location import is_within
 from ..installations import expand_path
-from ..mounts import contains_path
 from ..untrusted import list_names
 from .installation import InstallTarget
 from .installers import NODE, OUTSIDE_SOURCE_HINT, PYTHON, identify_installer
@@ -85,7 +85,7 @@ def _find_outside_dependencies(root: str, packages: Sequence[str]) -> Iterator[s
         for value in (value for table in tables for value in table.values() if isinstance(value, str)):
             if found := _LOCAL_PATH.fullmatch(value):
                 path = os.path.realpath(os.path.join(directory, os.path.expanduser(found[1] or found[2])))
-                is_outside = os.path.exists(path) and not contains_path(root, path)
+                is_outside = os.path.exists(path) and not is_within(path, root)
                 if is_outside and (directory == root or has_member(root, directory, NODE)):
                     yield f"--sandbox cannot install {value} from {os.path.relpath(file)}: it is outside the project"
 

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Final, NoReturn
 
 from ....errors import ArgumentValueError
-from ..mounts import contains_path
+from ....project.location import is_within
 
 NODE, PYTHON, CARGO = "node", "python", "cargo"
 ECOSYSTEMS: Final = (NODE, PYTHON, CARGO)
@@ -89,7 +89,7 @@ def check_destination(command: Sequence[str], environment: Mapping[str, str], wr
     if installer == "uv" and plain[:1] in (["venv"], ["init"]):
         destinations += [word for word in plain[1:] if "/" in word and not os.path.isfile(word)]
     for path in destinations:
-        if not any(contains_path(each, os.path.realpath(path)) for each in writable):
+        if not any(is_within(os.path.realpath(path), each) for each in writable):
             raise ArgumentValueError(
                 f"--sandbox cannot install into {path}: it is outside the project",
                 hint="choose a directory in the project, or run the command from that directory",
@@ -101,7 +101,7 @@ def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
     for before, word in pairwise(words):
         path = word.removeprefix("file:")
         is_package = path.startswith(("/", "..")) and (before in _FLAGS_OF_PACKAGES or not before.startswith("-"))
-        if is_package and os.path.isdir(path) and not any(contains_path(e, os.path.realpath(path)) for e in writable):
+        if is_package and os.path.isdir(path) and not any(is_within(os.path.realpath(path), e) for e in writable):
             raise ArgumentValueError(
                 f"--sandbox cannot install from {path}: it is outside the project",
                 hint=OUTSIDE_SOURCE_HINT,

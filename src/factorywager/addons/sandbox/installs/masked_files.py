@@ -12,10 +12,9 @@ from typing import Final
 from ....errors import ArgumentValueError
 from ....model.named_tuple import NamedTuple
 from ....project.dotenv.file_names import is_dotenv_name, is_example
-from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
+from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
 from ..git.committed import compare_with_head
 from ..git.config import format_paths
-from ..mounts import contains_path
 from .npm_settings import conceal_project_npmrc
 from .registries import Registries, remove_logins
 from .workspace import read_text
@@ -90,7 +89,7 @@ def find_masked_files(root: str, others: Sequence[str], registries: Registries) 
 
 def _unmask_committed(root: str, covers: MaskedFiles, home: str) -> None:
     """Show the files that equal their committed versions.  Builds need them, and take their version from git."""
-    files = [path for path in covers.replaced if contains_path(root, path) and "/.git/" not in path]
+    files = [path for path in covers.replaced if is_within(path, root) and "/.git/" not in path]
     for path, is_same in compare_with_head(files, root, home).items():
         if is_same and _has_settings(os.path.basename(path), path) and _NEEDS_MASK.search(read_text(path)):
             covers.modified.append(path)
@@ -171,7 +170,7 @@ def _walk(root: str) -> Iterator[os.DirEntry[str]]:
 
 def _resolve(root: str, path: str) -> str | None:
     real = os.path.realpath(path)
-    return real if contains_path(root, real) and real != root and os.path.exists(real) else None
+    return real if is_within(real, root) and real != root and os.path.exists(real) else None
 
 
 def _is_hidden(name: str, path: str) -> bool:

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from ....errors import PlatformError
 from ....model.home import data_home
-from ....project.location import get_current_directory
+from ....project.location import get_current_directory, is_within
 from ....system.launch import Program
 from ...broker.environment import LOOPBACK_NO_PROXY
 from ...broker.hosts import LOOPBACK_NAMES
 from .. import Sandbox
 from ..installations import expand_path, match_paths
-from ..mounts import Mounts, contains_path
+from ..mounts import Mounts
 from ..state import locate_state
 from ..storage import SandboxStorage
 from ..system import is_system_path
@@ -135,7 +135,7 @@ class InstallSandbox(Sandbox):
         mounts.share([*installation.environments, *(f"{path}:ro" for path in repository)], os.path.realpath(home))
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
-        if not contains_path(home, rustup := expand_path("~/.rustup", "RUSTUP_HOME")) and not is_system_path(rustup):
+        if not is_within(rustup := expand_path("~/.rustup", "RUSTUP_HOME"), home) and not is_system_path(rustup):
             mounts.add(rustup, ("--tmpfs", rustup))  # it creates directories beside its toolchains
         mounts.hide_private_directories()
         for path in covers.read_only:
@@ -149,7 +149,7 @@ class InstallSandbox(Sandbox):
         if NODE in installation.ecosystems:
             store = variables["pnpm_config_store_dir"] = _find_pnpm_store(store, root, home)
             registries.home_files[".config/pnpm/rc"] = f"store-dir={store}\nglobal-dir={NOWHERE}\n"  # before pnpm 11
-            if not contains_path(home, store) and mounts.find_mount(store) is None:
+            if not is_within(store, home) and mounts.find_mount(store) is None:
                 os.makedirs(f"{state}/pnpm", 0o700, exist_ok=True)
                 view.binds = ["--bind", f"{state}/pnpm", store]
         variables["NODE_COMPILE_CACHE"] = f"{home}/.cache/node-compile-cache"  # its default, in /tmp, is not kept

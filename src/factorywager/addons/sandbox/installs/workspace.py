@@ -13,8 +13,9 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from ....errors import ArgumentValueError
+from ....project.location import is_within
 from ....system.files.reading import read_regular_file
-from ..mounts import contains_path, list_private_directories
+from ..mounts import list_private_directories
 from ..system import SYSTEM_DIRECTORIES
 from .installers import CARGO, NODE, PYTHON, identify_installer
 
@@ -65,7 +66,7 @@ def find_root(directory: str, home: str, ecosystems: Collection[str]) -> str:
         ArgumentValueError: the directory holds much more than a project.
     """
     if _is_too_wide(directory, home):
-        what = "your home directory" if contains_path(directory, home) else "files that belong to no project"
+        what = "your home directory" if is_within(home, directory) else "files that belong to no project"
         raise ArgumentValueError(
             f"cannot use --sandbox in {directory}: the command would see {what}",
             hint="change to the project's own directory, then run the command again",
@@ -82,9 +83,9 @@ def find_root(directory: str, home: str, ecosystems: Collection[str]) -> str:
 
 def _is_too_wide(directory: str, home: str) -> bool:
     return (
-        contains_path(directory, home)
+        is_within(home, directory)
         or directory in (*_SHARED, *SYSTEM_DIRECTORIES)
-        or any(contains_path(each, directory) for each in list_private_directories() if each != "/run")
+        or any(is_within(directory, each) for each in list_private_directories() if each != "/run")
         or directory in ("/run", f"{home}/.config", f"{home}/.local", f"{home}/.local/share", f"{home}/.ssh")
     )
 
@@ -151,7 +152,7 @@ def find_environments(command: Sequence[str], environment: Mapping[str, str], ro
     found = []
     for path in map(os.path.abspath, filter(None, named)):
         real = os.path.realpath(path)
-        if passes_through(root, path) or _is_too_wide(real, home) or contains_path(real, root):
+        if passes_through(root, path) or _is_too_wide(real, home) or is_within(root, real):
             continue
         if os.path.isfile(f"{real}/pyvenv.cfg"):
             found.append(path)
@@ -172,7 +173,7 @@ def find_outer_repository(root: str, home: str) -> list[str]:
 
     program = find_git(root)
     repository = None if program is None else find_repository(GitRunner(program), root, home)
-    if repository is None or repository.top != root or contains_path(root, repository.common):
+    if repository is None or repository.top != root or is_within(repository.common, root):
         return []
     return [repository.common] if "/.git/" in f"{repository.common}/" else []  # `masked_files` knows no other name
 
@@ -180,7 +181,7 @@ def find_outer_repository(root: str, home: str) -> list[str]:
 def passes_through(root: str, path: str) -> bool:
     """Whether a path leads into the project at some point, so that a link there decides where it ends."""
     while path != "/":
-        if contains_path(root, os.path.realpath(path)):
+        if is_within(os.path.realpath(path), root):
             return True
         path = os.path.dirname(path)
     return False
