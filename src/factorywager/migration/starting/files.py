@@ -18,6 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
+from ...formats.compose import list_definitions, list_values
 from ...formats.yaml_tree import read_documents
 
 SERVED_FILE: Final = ".env.served"  # the file that `env-file` is to serve
@@ -97,16 +98,13 @@ def list_compose_services(text: str, file: str) -> list[ComposeService]:
     Raises:
         CorruptError: the file is invalid YAML.
     """
-    every = [each.get("services") for each in read_documents(text, file) if isinstance(each, dict)]
-    config = [(str(name), each) for found in every if isinstance(found, dict) for name, each in found.items()]
-    services = [_parse_service(name, each) for name, each in config if isinstance(each, dict)]
+    services = [_parse_service(*each) for each in list_definitions(read_documents(text, file), "services")]
     return [each for each in services if each.files]
 
 
 def _parse_service(name: str, config: Mapping[str, Any]) -> ComposeService:
-    files, environment = config.get("env_file"), config.get("environment")
-    several = files if isinstance(files, list) else [files]
-    paths = [each.get("path") if isinstance(each, dict) else each for each in several]
+    environment = config.get("environment")
+    paths = [each.get("path") if isinstance(each, dict) else each for each in list_values(config, "env_file")]
     names = [str(each).partition("=")[0] for each in environment or () if isinstance(each, str)]
     is_list = None if not environment else isinstance(environment, list)
     return ComposeService(name, [str(each) for each in paths if isinstance(each, str)], frozenset(names), is_list)

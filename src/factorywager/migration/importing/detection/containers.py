@@ -9,6 +9,7 @@ from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from ....errors import CorruptError
+from ....formats.compose import list_definitions, list_values
 from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
 from .paths import clean_path
 from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
@@ -46,17 +47,11 @@ def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
         return
     yield LoaderUse("compose", path, join_paths(folder, [".env"]))
     for document in documents:
-        for included in _as_list(document.get("include")):
+        for included in list_values(document, "include"):
             if isinstance(included, dict):
-                yield LoaderUse("compose", path, _locate(folder, _as_list(included.get("env_file"))))
-        services = document.get("services")
-        for service in services.values() if isinstance(services, dict) else ():
-            if isinstance(service, dict):
-                yield from _find_service_uses(tree, path, service)
-
-
-def _as_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [] if value is None else [value]
+                yield LoaderUse("compose", path, _locate(folder, list_values(included, "env_file")))
+        for _, service in list_definitions([document], "services"):
+            yield from _find_service_uses(tree, path, service)
 
 
 def _expand(word: object) -> str:
@@ -72,7 +67,7 @@ def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
 def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, Any]) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
     given: list[str] = []
-    for each in _as_list(service.get("env_file")):
+    for each in list_values(service, "env_file"):
         paths = _locate(folder, [each.get("path") if isinstance(each, dict) else each])
         given += paths
         if isinstance(each, dict) and each.get("format") == "raw":
@@ -80,7 +75,7 @@ def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, An
         else:
             yield LoaderUse("compose-env-file", path, paths)
     # With `env_file`, the container has the values in its environment, and its own loader leaves them alone.
-    for volume in _as_list(service.get("volumes")):
+    for volume in list_values(service, "volumes"):
         source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
         if paths := tuple(each for each in _locate(folder, [source]) if each not in given):
             yield LoaderUse("", path, paths, _MOUNTED)

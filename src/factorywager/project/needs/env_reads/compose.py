@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from ....formats.compose import list_definitions, list_values
 from ....formats.yaml_tree import YamlText, read_documents
 from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import LinePositions
@@ -47,30 +48,23 @@ def list_included_files(text: str, file: str) -> Iterator[str]:
         CorruptError: the file is invalid YAML.
     """
     documents = [each for each in read_documents(text, file) if isinstance(each, dict)]
-    entries = [each for document in documents for each in _as_list(document.get("include"))]
-    paths = [path for each in entries for path in _as_list(each.get("path") if isinstance(each, dict) else each)]
-    extended = (service.get("extends") for service in _list_section(documents, "services"))
+    entries = [each for document in documents for each in list_values(document, "include")]
+    paths = [path for each in entries for path in (list_values(each, "path") if isinstance(each, dict) else [each])]
+    extended = (service.get("extends") for _, service in list_definitions(documents, "services"))
     paths += [each.get("file") for each in extended if isinstance(each, dict)]
     return (str(path) for path in paths if isinstance(path, str))
 
 
 def _find_names(documents: list[Any]) -> Iterator[Any]:
     """The entries that have a name and no value.  A secret's or a config's ``environment`` is itself a name."""
-    for node in _walk_values(_list_section(documents, "services")):
+    for node in _walk_values([service for _, service in list_definitions(documents, "services")]):
         for entries in map(node.get, _BY_NAME) if isinstance(node, dict) else ():
             if isinstance(entries, dict):
                 yield from (name for name, value in entries.items() if value is None)
             elif isinstance(entries, list):
                 yield from entries
     for section in ("secrets", "configs"):
-        yield from (each.get("environment") for each in _list_section(documents, section))
-
-
-def _list_section(documents: list[Any], name: str) -> list[dict[str, Any]]:
-    """The definitions under a top-level key."""
-    sections = (document.get(name) for document in documents if isinstance(document, dict))
-    every = (each for section in sections if isinstance(section, dict) for each in section.values())
-    return [each for each in every if isinstance(each, dict)]
+        yield from (each.get("environment") for _, each in list_definitions(documents, section))
 
 
 def _walk_values(nodes: list[Any]) -> Iterator[Any]:
@@ -82,7 +76,3 @@ def _walk_values(nodes: list[Any]) -> Iterator[Any]:
             seen.add(id(node))
             yield node
             waiting += node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
-
-
-def _as_list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
