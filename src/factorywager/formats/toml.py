@@ -21,8 +21,8 @@ from .nested import (
     make_assignment_writer,
     split_assignment,
 )
-from .toml_editing import write_string
 from .toml_text import TomlWalk, describe_toml_error
+from .toml_writing import format_toml_value
 
 name = "toml"
 
@@ -77,7 +77,7 @@ def _text(written: str) -> str:
 
 
 def _write(text: str) -> bytes:
-    return write_string(text).encode()
+    return format_toml_value(text).encode()
 
 
 def parse_document(document: Document) -> dict[str, Any]:

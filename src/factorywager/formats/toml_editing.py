@@ -5,21 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from .document import quote_json
 from .toml_text import TomlPath, TomlWalk
+from .toml_writing import format_toml_value
 
 _OPENING = re.compile(r"=[ \t]*\[")
-
-
-def write_string(text: str) -> str:
-    """A string as TOML spells it."""
-    return quote_json(text).replace("\x7f", "\\u007f")
 
 
 def replace_string(text: str, path: TomlPath, value: str) -> str:
     """Replace the string at a path."""
     leaf = next(leaf for leaf in TomlWalk(text).leaves() if leaf.path == path)
-    return text[: leaf.begin] + write_string(value) + text[leaf.end :]
+    return text[: leaf.begin] + format_toml_value(value) + text[leaf.end :]
 
 
 def insert_strings(text: str, path: TomlPath, index: int, values: Sequence[str], sibling: str) -> str:
@@ -30,7 +25,7 @@ def insert_strings(text: str, path: TomlPath, index: int, values: Sequence[str],
     """
     walk = TomlWalk(text)
     leaves = {leaf.path: leaf for leaf in walk.leaves()}
-    written = ", ".join(map(write_string, values))
+    written = ", ".join(map(format_toml_value, values))
     if (at := walk.keys.get((*path, index))) is not None:
         return f"{text[:at]}{written}, {text[at:]}"
     if path in walk.keys and (opening := _OPENING.search(text, walk.keys[path])):

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any, Final, Literal, cast
 
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
+from ..formats.toml_writing import format_toml_value
 from ..model.named_tuple import NamedTuple
 from ..system.files.descriptor import FileErrors
 from ..system.files.exchange import FileDraft, read_if_exists
@@ -15,7 +16,7 @@ from ..system.files.private import check_can_make_directory, make_directory, rem
 from ..system.files.reading import FileKind
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
-from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, format_toml_value
+from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list
 
 _KIND: Final = FileKind(
     "a manifest",

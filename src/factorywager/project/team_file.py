@@ -7,12 +7,13 @@ from collections.abc import Iterable
 from typing import Final
 
 from ..errors import ConflictError, FactoryWagerError
+from ..formats.toml_writing import format_toml_value
 from ..model import Ref
 from ..stores.team import storage
 from ..stores.team.file import FILE, STORE, decode_team_file
 from .manifest.compiled import Manifest
 from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
-from .manifest.writing import UneditableManifestError, format_toml_value
+from .manifest.writing import UneditableManifestError
 from .manifest_file import find_manifest_in
 
 MANUAL_SETUP_HINT: Final = (

@@ -192,8 +192,8 @@ def test_a_program_that_another_would_replace_is_reported(home: Path, monkeypatc
             "config.toml",
             '[registries.a]\nindex = "sparse+https://a.test/"\ntoken = """\nSECRET"""\n'
             'credential-provider = "cargo:token"\n[[index]]\nurl = "https://me:SECRET@b.test"\ndefault = true\n',
-            '"registries" = {"a" = {"index" = "sparse+https://a.test/", "credential-provider" = "cargo:token"}}\n'
-            '"index" = [{"url" = "https://b.test", "default" = true}]\n',
+            'registries = { a = { index = "sparse+https://a.test/", credential-provider = "cargo:token" } }\n'
+            'index = [{ url = "https://b.test", default = true }]\n',
         ),
         (
             "settings.xml",

@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
+from factorywager.formats.toml_writing import format_toml_value
 from factorywager.project.kinds.inference import infer_type
 from factorywager.project.kinds.registry import parse_type
 from factorywager.project.manifest.writing import (
     UneditableManifestError,
     add_declarations,
     format_declaration,
-    format_toml_value,
 )
 from harness.command_line import CommandLine
 from harness.parts import require

@@ -8,11 +8,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
+from ...formats.toml_writing import format_toml_value
 from ...model.ref import entry_name
 from ...project.dotenv.lines import name_shadowed_entry
 from ...project.location import MANIFEST_NAME
 from ...project.manifest.team_source import add_team_source
-from ...project.manifest.writing import UneditableManifestError, add_declarations, format_toml_value, set_keys
+from ...project.manifest.writing import UneditableManifestError, add_declarations, set_keys
 from ...project.manifest_file import ManifestChange
 from ...stores.team.file import FILE as TEAM_FILE
 

@@ -7,14 +7,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from ...formats.toml_text import TomlWalk
-from .writing import (
-    UneditableManifestError,
-    find_table_end,
-    format_toml_key,
-    format_toml_value,
-    insert_lines,
-    verify_edit,
-)
+from ...formats.toml_writing import format_toml_key, format_toml_value
+from .writing import UneditableManifestError, find_table_end, insert_lines, verify_edit
 
 TEAM_SOURCE: Final = "team"
 TEAM_CHAIN: Final = ("store", "env", TEAM_SOURCE)  # a CI job that is no member has the values in its environment

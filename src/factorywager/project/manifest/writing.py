@@ -6,7 +6,6 @@ library that rewrites TOML is needed for that; the result is read again, and mus
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -14,9 +13,8 @@ from itertools import islice
 from typing import Any, Final
 
 from ...formats.toml_text import TomlWalk
+from ...formats.toml_writing import format_toml_key, format_toml_value, write_document
 
-_BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
-_DELETE: Final = "\x7f"  # TOML escapes it, JSON does not
 _REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, behind an item of a list
 _EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
 _MAX_ATTEMPTS: Final = 20  # places at which a list may end; each try parses the whole file
@@ -25,20 +23,6 @@ _CANNOT_EDIT: Final = "cannot edit the file automatically because of the way it 
 
 class UneditableManifestError(ValueError):
     """The manifest is formatted in a way that cannot be edited automatically."""
-
-
-def format_toml_value(data: Any) -> str:
-    """A value as TOML, on one line."""
-    if isinstance(data, Mapping):
-        inner = ", ".join(f"{format_toml_key(name)} = {format_toml_value(each)}" for name, each in data.items())
-        return f"{{ {inner} }}" if inner else "{}"
-    if isinstance(data, bool):
-        return "true" if data else "false"
-    if isinstance(data, str):
-        return json.dumps(data, ensure_ascii=False).replace(_DELETE, "\\u007f")
-    if isinstance(data, Sequence):
-        return f"[{', '.join(map(format_toml_value, data))}]"
-    return str(data)
 
 
 def format_declaration(variable: str, keys: Mapping[str, Any], below: Sequence[str] = ()) -> str:
@@ -79,9 +63,7 @@ def add_declarations(
         inner = inner.setdefault(name, {})
     inner.update({variable: dict(keys) for variable, keys in declarations.items()})
     head = _format_head((*below, "secrets"))
-    lines = "".join(
-        f"{format_toml_key(variable)} = {format_toml_value(keys)}\n" for variable, keys in declarations.items()
-    )
+    lines = write_document(declarations)
     table = re.search(rf"(?m)^{re.escape(head)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", plain)
     tries = [] if table is None else [f"{plain[: table.end()]}{lines}{plain[table.end() :]}"]
     end = find_table_end(plain, (*below, "secrets"))
@@ -141,9 +123,7 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
         inner = inner.setdefault(each, {})
     if table[-1] not in inner:
         inner[table[-1]] = dict(keys)
-        lines = "".join(
-            f"{format_toml_key(name)} = {format_toml_value(new_value)}\n" for name, new_value in keys.items()
-        )
+        lines = write_document(keys)
         at = find_table_end(plain, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
         return verify_edit(insert_lines(plain, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
     existing = inner[table[-1]]
@@ -273,8 +253,3 @@ def find_table_end(text: str, path: tuple[str, ...]) -> int:
     while lines and lines[-1].lstrip().startswith("#"):
         at -= len(lines.pop()) + 1
     return at
-
-
-def format_toml_key(name: str) -> str:
-    """A key as TOML, quoted if it must be."""
-    return name if _BARE.fullmatch(name) else json.dumps(name)

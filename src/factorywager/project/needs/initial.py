@@ -9,12 +9,13 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
+from ...formats.toml_writing import format_toml_key, format_toml_value
 from ...model.named_tuple import NamedTuple
 from ...model.settings import DEFAULT_SERVICE
 from ...stores.team.file import FILE as TEAM_FILE
 from ..location import MANIFEST_NAME, PYPROJECT
 from ..manifest.team_source import add_team_source
-from ..manifest.writing import format_declaration, format_toml_key, format_toml_value
+from ..manifest.writing import format_declaration
 from ..manifest_file import find_manifest_in, reject_other_branch
 from .declaration_drafts import DeclarationDrafts, list_dotenv_sources
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
-from ....formats.toml_editing import write_string
+from ....formats.toml_writing import format_toml_value
 from ....model.credential_request import entry_name
 from .change import (
     Exists,
@@ -90,7 +90,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         spellings = (entry_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/")))
         name = next((each for each in spellings if each in names), None)
         if name and "token" not in (there or {}) and (token := (yield from logins.read(name))) is not None:
-            line = f"token = {write_string(token)}"
+            line = f"token = {format_toml_value(token)}"
             headers = _spell_table(table)
             at = next((at for each in headers if (at := find_section(kept or "", each)) is not None), None)
             kept = append_block(kept, f"[{headers[0]}]\n{line}\n") if at is None else insert_below(kept or "", at, line)

@@ -10,9 +10,9 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any
 
+from ....formats.toml_writing import format_toml_value
 from ....model.ref import escape_text
 from ....project.inventory import take_inventory
-from ....project.manifest import writing
 from ....project.manifest.compiled import DELIVERIES
 from ....project.outcome import ValueOutcome, wipe_outcomes
 from ....project.requirement import describe_place
@@ -258,8 +258,7 @@ def _format_explanation(document: Explained) -> list[str]:
             f": {_KEY_DESCRIPTIONS[each['key']]}" if each["place"] is None and each["key"] in _KEY_DESCRIPTIONS else ""
         )
         lines.append(
-            f"  {each['key']} = {writing.format_toml_value(each['value'])}  "
-            f"({each['place'] or 'default'}{meaning}{over})"
+            f"  {each['key']} = {format_toml_value(each['value'])}  ({each['place'] or 'default'}{meaning}{over})"
         )
     receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
     lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
