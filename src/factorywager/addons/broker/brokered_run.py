@@ -64,7 +64,7 @@ class BrokeredRun:
         if options.contain:
             from ..sandbox import Sandbox
 
-            self._sandbox = Sandbox()
+            self._sandbox = Sandbox.start()
             self._sandbox.network.wait_for_trial()
         if sys.platform == "win32":
             from .thread import BrokerThread

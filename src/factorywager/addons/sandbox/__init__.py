@@ -31,6 +31,7 @@ from .view import ToolView
 if TYPE_CHECKING:
     from ...project.project import Project
     from .project import Workspace
+    from .storage import SandboxStorage
 
 # Not the caller's PATH: an earlier contained command may have left a program of this name there.
 _SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/local/bin"
@@ -53,24 +54,30 @@ _REMOVED_VARIABLES: Final = frozenset(
 
 
 class Sandbox:
-    """A bubblewrap sandbox for one command. Create it before any secret is read into this process.
-
-    Args:
-        option: the option of `fw run` that asks for it, for error messages.
+    """A bubblewrap sandbox for one command.
 
     Attributes:
+        bubblewrap: the path of the program.
         network: the command's.  The caller must call its `wait_for_trial`.
-
-    Raises:
-        PlatformError: this system has no bubblewrap, or does not let it work.
     """
 
-    network: PrivateNetwork
-    _bubblewrap: str
-    _mounts: Mounts
     _suggests_rules = True  # see `HostPolicy`
 
-    def __init__(self, option: str = "--contain") -> None:
+    def __init__(self, bubblewrap: str, network: PrivateNetwork) -> None:
+        self.bubblewrap, self.network = bubblewrap, network
+        self._workspaces: list[Workspace | SandboxStorage] = []  # one for each start, with --watch
+        self._mounts = Mounts()
+
+    @classmethod
+    def start(cls, option: str = "--contain") -> Sandbox:
+        """Find bubblewrap and create the network.  Call this before any secret is read into this process.
+
+        Args:
+            option: the option of `fw run` that asks for it, for error messages.
+
+        Raises:
+            PlatformError: this system has no bubblewrap, or does not let it work.
+        """
         if sys.platform != "linux":
             raise PlatformError(
                 "--contain is only available on Linux",
@@ -78,17 +85,14 @@ class Sandbox:
                 f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         try:
-            self._bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
+            bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
         except PlatformError:
             raise PlatformError(
                 f"{option} requires bubblewrap, which is not installed",
                 hint=f"install it (for example, `apt install bubblewrap`), or run without {option}",
             ) from None
-        self.network = PrivateNetwork(
-            [self._bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"], option
-        )
-        self._workspaces: list[Workspace] = []  # one for each start, with --watch
-        self._mounts = Mounts()
+        trial = [bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"]
+        return cls(bubblewrap, PrivateNetwork(trial, option))
 
     def plan_mounts(self, project: Project, command: Sequence[str]) -> list[str]:
         """Find what the command will see, and return warnings for the user.
@@ -106,15 +110,16 @@ class Sandbox:
                 hint="move the project to its own directory, or run without --contain",
             )
         self._mounts = Mounts()
-        self._workspaces.append(Workspace(self._mounts, project.root, project.present))
+        workspace = Workspace(self._mounts, project.root, project.present)
+        self._workspaces.append(workspace)
         shared = project.manifest.agents.get("files", ())
         self._mounts.share(shared, home)
         share_agent_files(self._mounts, command, home)
         hide_agent_servers(self._mounts)
         self._tools = ToolView(self._mounts, project.root, command, shared)
         self._mounts.hide_private_directories()
-        self._workspaces[-1].protect()
-        if hidden := self._workspaces[-1].hidden:
+        workspace.protect()
+        if hidden := workspace.hidden:
             return [*self._tools.warnings, f"other projects' files are hidden in the sandbox: {format_paths(hidden)}"]
         return self._tools.warnings
 
@@ -144,7 +149,7 @@ class Sandbox:
             mounts += mount_network_files(files[0], environment, self._mounts)
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
-        words = [self._bubblewrap, *_ISOLATION_OPTIONS, *self._workspaces[-1].attach(mounts)]
+        words = [self.bubblewrap, *_ISOLATION_OPTIONS, *self._workspaces[-1].attach(mounts)]
         return self.network.inside(words, Program(program.argv, environment), self._mounts.pinned_links)
 
     def finish(self) -> list[str]:

@@ -59,7 +59,7 @@ class SandboxedRun(BrokeredRun):
             from . import Sandbox
 
             try:
-                self._sandbox = Sandbox("--sandbox")
+                self._sandbox = Sandbox.start("--sandbox")
             except PlatformError:
                 self._broker.close()
                 raise
@@ -84,7 +84,7 @@ class SandboxedRun(BrokeredRun):
             os.environ, home, StoredLogins(store.read_reference, store.read_login, store.read_password)
         )
         assert self._sandbox is not None
-        sandbox = self._sandbox = InstallSandbox(self._sandbox)
+        sandbox = self._sandbox = InstallSandbox(self._sandbox.bubblewrap, self._sandbox.network)
         variables = sandbox.prepare(installation, registries, self._list_hosts())
         variables |= {name: os.environ[name] for name in options.give}
         argv = [options.command[0], *map(registries.conceal_urls, options.command[1:])]

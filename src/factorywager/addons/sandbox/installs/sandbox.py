@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final
 
 from ....errors import PlatformError
 from ....model.home import data_home
@@ -29,9 +29,6 @@ from .masked_files import find_masked_files
 from .registries import Registries, RegistryServer, parse_server
 from .variables import NOWHERE, select_variables
 from .workspace import find_outer_repository, passes_through, read_text
-
-if TYPE_CHECKING:
-    from ..project import Workspace
 
 _CLAIMED_SETTINGS: Final = ("/.npmrc", "/etc/npmrc", "/pnpm/rc", "/pip.conf", "/uv/uv.toml")
 _OTHER_TOOL_SETTINGS: Final = ("/settings.xml", "/.condarc", "gemrc")
@@ -96,8 +93,7 @@ class _InstallView(ToolView):
 class InstallSandbox(Sandbox):
     """The sandbox for a package manager under `fw run --sandbox`.
 
-    Args:
-        started: has the network.  It is created first, so that the broker can start while this module is loaded.
+    It takes over the network of `Sandbox.start`, which runs first so that the broker can start while this module loads.
 
     Attributes:
         notes: how the result may differ from that outside; set by `prepare`.
@@ -106,9 +102,6 @@ class InstallSandbox(Sandbox):
     notes: list[str]
     _installed: InstalledFiles | None = None
     _suggests_rules = False
-
-    def __init__(self, started: Sandbox) -> None:
-        vars(self).update(vars(started))
 
     def prepare(self, installation: InstallTarget, registries: Registries, hosts: Collection[str]) -> dict[str, str]:
         """Read the user's settings, find what the command will see, and return its variables.
@@ -129,9 +122,7 @@ class InstallSandbox(Sandbox):
             own, _CLAIMED_SETTINGS if installation.is_generic else _CLAIMED_SETTINGS + _OTHER_TOOL_SETTINGS
         )
         mounts.bind(root)
-        self._workspaces.append(
-            cast("Workspace", SandboxStorage(root, "install"))
-        )  # with .git read-only, no more is needed
+        self._workspaces.append(SandboxStorage(root, "install"))  # with .git read-only, no `Workspace` is needed
         mounts.share([*installation.environments, *(f"{path}:ro" for path in repository)], os.path.realpath(home))
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
