@@ -16,14 +16,13 @@ from ..model import Secret
 from ..project import value_files
 from ..project.migrated import notes
 from ..project.migrated.journals import BATCH_NAME, MOVED_NAME
-from ..project.migrated.notes import EntryNote
+from ..project.migrated.notes import EntryNote, FileNote
 from ..system.files.exchange import Permissions
 from ..system.files.reading import stat_file
 from . import drafts
 
 if TYPE_CHECKING:
     from ..flow import Flow
-    from ..project.migrated.notes import FileNote
     from ..records.journal import Journal
     from ..records.reader import JournalReader
     from ..records.writer import JournalWriter
