@@ -14,10 +14,10 @@ from ..flow import Flow
 from ..model import Ref, Secret, Version
 from ..model.operation import Verb
 from ..model.secret import is_protected
-from ..records.leaks import Leak, LeakRecords
 from ..stores.abilities import Formers, HasFormer
 from ..stores.store import Store, Terms
 from . import Operations
+from .leaks import Leak, LeakRecords
 
 
 class PreviousVersion(NamedTuple):

@@ -18,7 +18,7 @@ from factorywager.errors import UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.records import leaks
+from factorywager.operations import leaks
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.parts import require

@@ -17,8 +17,7 @@ from factorywager.cli.secrets.commands import relocation
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model.settings import DEFAULT_SERVICE
-from factorywager.operations import Operations
-from factorywager.records import leaks
+from factorywager.operations import Operations, leaks
 from factorywager.stores.abilities import Former
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine

@@ -18,8 +18,7 @@ from factorywager.flow.blocking import run
 from factorywager.migration import transaction
 from factorywager.model import Ref, standard_names
 from factorywager.model.ref import HELPERS
-from factorywager.operations import Operations
-from factorywager.records import leaks
+from factorywager.operations import Operations, leaks
 from harness.command_line import CommandLine
 from harness.protection import make_unlocker
 

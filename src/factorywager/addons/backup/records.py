@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 from ...flow import Flow
 from ...model import Ref
 from ...model.ref import MIGRATIONS
+from ...operations.leaks import RECORD_KIND as LEAKS
+from ...operations.leaks import REVOKED
 from ...records import reader as ledger
-from ...records.leaks import RECORD_KIND as LEAKS
-from ...records.leaks import REVOKED
 from ...records.vaults import KeyStore, find_record_directory, open_record_vault
 from ...stores.full_entry import FullEntry
 from ...stores.vault.wire import Mode

@@ -14,7 +14,7 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.reference import holds_reference
 from ...model.stored_format import StoredFormat
-from ...records import leaks
+from ...operations import leaks
 
 if TYPE_CHECKING:
     from ...operations import Operations

@@ -12,8 +12,7 @@ from ...errors import ArgumentValueError, ConflictError, CorruptError, HistoryWa
 from ...flow import Flow
 from ...matching.logins import contains_secret, find_logins, list_contained_secrets
 from ...model import Ref, Secret
-from ...operations import Operations
-from ...records import leaks
+from ...operations import Operations, leaks
 from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals
 from ...records.writer import JournalWriter

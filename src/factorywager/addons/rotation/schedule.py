@@ -17,9 +17,9 @@ from .drivers import DRIVERS
 from .rotations import RotationTask
 
 if TYPE_CHECKING:
+    from ...operations.leaks import Leak
     from ...project.manifest.compiled import Declaration
     from ...project.resolver import Resolver
-    from ...records.leaks import Leak
 
 _LOCAL_DRIVERS: Final = frozenset({"generated"})  # the value goes nowhere but into the store
 

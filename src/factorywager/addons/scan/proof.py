@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 from ...flow import Flow
 from ...flow.progress import OnProgress, ignore_progress
 from ...model.shell import format_entry_arguments, quote_argument
-from ...records import keys, leaks, signing
+from ...operations import leaks
+from ...records import keys, signing
 from ...records.fingerprints import Fingerprints
 from .document import build_document
 from .finding import NOT_STORES, SEEN_BY_OTHERS

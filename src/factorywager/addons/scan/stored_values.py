@@ -18,10 +18,9 @@ from ...model import Info, Ref, Secret
 from ...model.ref import describe_store
 from ...model.standard_names import DATABASE
 from ...model.suggestions import suggest_name
-from ...operations import previous_versions
+from ...operations import leaks, previous_versions
 from ...operations.follow import follow
 from ...operations.previous_versions import PreviousVersion
-from ...records import leaks
 from ...stores.provider import is_user_store
 from .finding import NOT_STORES, UnsearchedPath
 from .other_values import OtherStore, OtherValues, describe_failure

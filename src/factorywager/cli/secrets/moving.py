@@ -15,8 +15,8 @@ from ...model import Ref, Secret
 from ...model.operation import Verb
 from ...model.ref import PROTECTION, describe_store
 from ...model.secret import is_protected
+from ...operations import leaks
 from ...operations.checked import overwrite
-from ...records import leaks
 from ...stores.abilities import Former, TakesHistory
 from ...stores.provider import is_native
 from ...stores.store import VERSIONS_KEPT, Options, Store, Terms

@@ -16,10 +16,9 @@ from ...model import Info, Ref, Secret
 from ...model.operation import Verb
 from ...model.reference import holds_reference
 from ...model.secret import is_protected
-from ...operations import Operations
+from ...operations import Operations, leaks
 from ...operations.checked import overwrite
 from ...project.known_copies import redate_copy
-from ...records import leaks
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.store import Options, Store, Terms

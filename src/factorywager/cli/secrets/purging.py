@@ -17,9 +17,8 @@ from ...middleware.offline import OfflineMiddleware
 from ...model import Ref, Secret
 from ...model.home import records_home
 from ...model.secret import is_protected
-from ...operations import Operations
+from ...operations import Operations, leaks
 from ...project.migrated.notes import MIGRATIONS
-from ...records import leaks
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
 from ...records.journal import Journal
 from ...records.reader import JournalKind, JournalReader

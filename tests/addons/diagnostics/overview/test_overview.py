@@ -22,10 +22,9 @@ from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.model.ref import is_reserved
-from factorywager.operations import Operations
+from factorywager.operations import Operations, leaks
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
-from factorywager.records import leaks
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 

@@ -22,9 +22,9 @@ from ...backup import local_backups
 from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
 
 if TYPE_CHECKING:
+    from ....operations.leaks import Leak
     from ....project.manifest.compiled import Manifest
     from ....project.resolver import Resolver
-    from ....records.leaks import Leak
     from ...broker.usage_log import RuleUse
     from ...scan.other_values import OtherValues
 
@@ -181,7 +181,7 @@ class OverviewBuilder:
 
     def _load_leaks(self) -> Flow[None]:
         """Values that others may have seen, each with the command that ends them."""
-        from ....records.leaks import list_leaks_from_metadata
+        from ....operations.leaks import list_leaks_from_metadata
 
         leaks = yield from list_leaks_from_metadata(self.subject.operations, self._list_own())
         self._add_leaks(leaks, self.overview._replace(origins={}))
@@ -240,8 +240,8 @@ class OverviewBuilder:
 
     def _compare_with_team(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
+        from ....operations.leaks import list_leaks_from_metadata
         from ....project.team_copies import TeamCopies
-        from ....records.leaks import list_leaks_from_metadata
 
         differing: dict[Ref, str] = {}
         for manifest in self._manifests:

@@ -14,11 +14,11 @@ from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
 from ....errors import FactoryWagerError, NotFoundError
 from ....model import Ref
+from ....operations.leaks import list_leaks
 from ....project.manifest.policy import has_policy
 from ....project.team_file import find_in_team_file
 from ....project.trust import Trust
 from ....records.journal import Journal
-from ....records.leaks import list_leaks
 from ..record import RotationRecord
 from ..schedule import ScheduledRotation
 from ..schedule import plan_rotations as planned

@@ -17,7 +17,7 @@ from ....cli.secrets.naming import format_command_argument, resolve_for_changing
 from ....cli.secrets.team_changes import choose_session, find_other_copies
 from ....cli.session import Session
 from ....errors import InteractionRequiredError, NotFoundError
-from ....records import leaks
+from ....operations import leaks
 from . import revoking
 
 if TYPE_CHECKING:

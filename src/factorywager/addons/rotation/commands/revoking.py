@@ -18,8 +18,8 @@ from ....detection.tokens import find_all
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Secret
 from ....model.ref import escape_text
+from ....operations import leaks
 from ....operations.previous_versions import PreviousVersion, find_previous_versions
-from ....records import leaks
 from ....stores.origin import parse_origin
 from .. import revocation
 

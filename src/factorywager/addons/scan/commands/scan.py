@@ -30,7 +30,7 @@ from ....cli.times import parse_past_time
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
 from ....model.settings import FORWARDED
-from ....records import leaks
+from ....operations import leaks
 from .. import baseline, document
 from ..files import FileLimits
 from ..finding import find_leaked_entries

@@ -20,10 +20,16 @@ from ..model import Info, Ref, Secret
 from ..model.home import default_home
 from ..model.secret import is_protected
 from ..model.stored_format import StoredFormat
+from ..records.fingerprints import Fingerprints
+from ..records.vaults import (
+    KeyStore,
+    explain_vault_errors,
+    find_record_directory,
+    make_record_directory,
+    open_record_vault,
+)
 from ..stores.store import Options, Terms
 from ..stores.vault.wire import Mode
-from .fingerprints import Fingerprints
-from .vaults import KeyStore, explain_vault_errors, find_record_directory, make_record_directory, open_record_vault
 
 if TYPE_CHECKING:
     from ..middleware import BaseOperations
