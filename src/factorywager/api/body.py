@@ -368,9 +368,9 @@ def make_offline_cache(seconds: float | None = None) -> OfflineMiddleware | None
     """Return the encrypted offline cache with this lifetime, or ``None`` if it is off. Defaults to the settings."""
     if seconds is None and (seconds := Settings.current().offline) is None:
         return None
-    from ..middleware.offline import OfflineMiddleware
+    from ..operations import make_offline_middleware
 
-    return OfflineMiddleware(read_seconds("offline", seconds))
+    return make_offline_middleware(read_seconds("offline", seconds))
 
 
 def _make_cache(seconds: float) -> Cache:

@@ -310,9 +310,9 @@ class Session(ABC):
         seconds = self.settings.offline
         if seconds is None:
             return None
-        from ..middleware.offline import OfflineMiddleware
+        from ..operations import make_offline_middleware
 
-        return OfflineMiddleware(seconds, serves=self.command in _OFFLINE_COMMANDS)
+        return make_offline_middleware(seconds, serves=self.command in _OFFLINE_COMMANDS)
 
     @property
     def at_terminal(self) -> bool:

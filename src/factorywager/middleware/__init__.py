@@ -306,6 +306,10 @@ class BaseOperations:
             (yield from self._run_operation(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names))
         )
 
+    def announce(self, refs: Iterable[Ref]) -> None:
+        """Add entries to those that the prompt for a protection key names."""
+        self.unlocker.announced += refs
+
     def encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
         """Return the stored form of a value for a protected entry, without writing it. Never prompts."""
         from .verbs.protecting import encode_values

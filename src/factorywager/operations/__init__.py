@@ -19,7 +19,7 @@ from ..middleware.stack import (
 from ..model.operation import ANONYMOUS_CALLER, Caller
 from ..model.settings import is_behind_broker
 from ..stores.choice import StoreChoice
-from ..stores.store import Store
+from ..stores.store import Store, Terms
 
 if TYPE_CHECKING:
     from typing import Self
@@ -48,6 +48,17 @@ def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
     from ..middleware.protection.key_prompt import ask_for_key
 
     return ask_for_key(record, refs)
+
+
+def make_offline_middleware(seconds: float, *, serves: bool = True) -> OfflineMiddleware:
+    """Return an `OfflineMiddleware` that keeps its keys in the user's own store."""
+    from ..middleware.offline import OfflineMiddleware
+    from ..stores.registry import open_user_store
+
+    def open_keys(terms: Terms) -> Operations:
+        return Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
+
+    return OfflineMiddleware(seconds, open_keys, serves=serves)
 
 
 class Operations(BaseOperations):
@@ -135,5 +146,5 @@ class Operations(BaseOperations):
         """
         if self.offline is None:
             return self
-        offline = type(self.offline)(self.offline.seconds, serves=False)
+        offline = make_offline_middleware(self.offline.seconds, serves=False)
         return self._copy_with(offline=offline, _links=self._links.replacing(self.offline, offline))

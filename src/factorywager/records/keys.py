@@ -24,7 +24,7 @@ from ..model.stored_format import StoredFormat
 from .fingerprints import Fingerprints, new_key
 
 if TYPE_CHECKING:
-    from ..middleware import BaseOperations
+    from .store_access import StoreAccess
 
 T = TypeVar("T")
 
@@ -47,7 +47,7 @@ class StoreKey(NamedTuple, Generic[T]):
     reason: str
     use: Callable[[Secret], T]
 
-    def find(self, operations: BaseOperations) -> Flow[T | None]:
+    def find(self, operations: StoreAccess) -> Flow[T | None]:
         """The key, ready for use; ``None`` if the store has none yet.  Writes nothing.
 
         Raises:
@@ -57,7 +57,7 @@ class StoreKey(NamedTuple, Generic[T]):
         key = yield from operations.get(self.ref)
         return None if key is None else self.use(_check_key_format(key, operations.name))
 
-    def obtain(self, operations: BaseOperations) -> Flow[T]:
+    def obtain(self, operations: StoreAccess) -> Flow[T]:
         """The key, ready for use; it is created if the store has none.
 
         Raises:

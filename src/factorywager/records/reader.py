@@ -38,11 +38,11 @@ from .vaults import (
 )
 
 if TYPE_CHECKING:
-    from ..middleware import BaseOperations
     from ..model import Info
     from ..stores.store import Store, Terms
     from ..stores.vault.store import VaultStore
     from ..system.files.lock import FileLock
+    from .store_access import StoreAccess
     from .writer import JournalWriter
 
 FORMAT: Final = StoredFormat("the records of earlier runs", 1)
@@ -118,7 +118,7 @@ class JournalReader(Generic[Item]):
         store: Store,
         kind: JournalKind[Item],
         terms: Callable[[], Terms],
-        operations: BaseOperations | None = None,
+        operations: StoreAccess | None = None,
     ) -> None:
         self.operations = operations
         self.kind = kind
@@ -130,7 +130,7 @@ class JournalReader(Generic[Item]):
         self._read: VaultStore | LegacyRecords = self.vault
 
     @classmethod
-    def of(cls, operations: BaseOperations, kind: JournalKind[Item]) -> JournalReader[Item]:
+    def of(cls, operations: StoreAccess, kind: JournalKind[Item]) -> JournalReader[Item]:
         """The records of a room's runs on the store of these operations, which also keeps their key."""
         return cls(KeyStore(operations), kind, operations.terms, operations)
 
@@ -294,7 +294,7 @@ class JournalReader(Generic[Item]):
         if not is_protected(value) or not (protected := (yield from self.read_protected(journal))):
             return value
         assert self.operations is not None
-        self.operations.unlocker.announced += protected.values()
+        self.operations.announce(protected.values())
         return (yield from self.operations.decrypt(get_owner(protected, name), value))
 
     def _open_legacy(self) -> Flow[LegacyRecords | None]:
@@ -320,7 +320,7 @@ class JournalReader(Generic[Item]):
         )
 
 
-def open_persistent_journals(operations: BaseOperations, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
+def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -> Flow[JournalReader[Item]]:
     """Return the journal reader for a store, which must be persistent so that later processes find the journals.
 
     Raises:

@@ -26,9 +26,9 @@ from ..stores.vault.wire import Mode
 from ..system.files.private import check_can_make_directory, make_directory
 
 if TYPE_CHECKING:
-    from ..middleware import BaseOperations
     from ..stores.store import Options, Store, Terms
     from ..stores.vault.entries import VaultEntries
+    from .store_access import StoreAccess
 
 T = TypeVar("T")
 
@@ -185,7 +185,7 @@ def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
 
 
 class KeyStore:
-    """Adapts `BaseOperations` to the `Store` interface, so that record vaults can keep their keys there.
+    """Adapts `StoreAccess` to the `Store` interface, so that record vaults can keep their keys there.
 
     Reads and writes pass the chain, as this program's own operations, under the deadline of ``operations`` instead of
     the terms they are given.
@@ -196,7 +196,7 @@ class KeyStore:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, operations: BaseOperations) -> None:
+    def __init__(self, operations: StoreAccess) -> None:
         self._operations = operations.internally("the key of a sealed vault")
 
     @property
@@ -208,7 +208,7 @@ class KeyStore:
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         with value.bytes as view:
-            copy = Secret(view)  # `BaseOperations.set` wipes what it stores
+            copy = Secret(view)  # `set` wipes what it stores
         return self._operations.set(ref, copy, options)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:

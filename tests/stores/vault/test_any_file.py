@@ -21,6 +21,7 @@ from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.operations import Operations
 from factorywager.records.vaults import KeyStore
+from factorywager.stores.registry import open_user_store
 from factorywager.system.keyctl import keyctl
 from harness.command_line import CommandLine
 from harness.default_store import remember_vault
@@ -70,7 +71,7 @@ class Household:
         archive = HistoryArchive(records_home("history", "vault"), KeyStore(operations))
         run(archive.keep(SERVICE, {"former": Secret("made-up")}, terms()))
         store.close()
-        copy = OfflineCache("openbao", "https://bao.example.com", terms())
+        copy = OfflineCache("openbao", "https://bao.example.com", Operations(open_user_store()))
         run(copy.forget(None, (), terms()))
         self._do("set token")
         self._do("rotate token --driver generated")

@@ -12,11 +12,10 @@ from typing import Any, Final
 
 from ... import __version__
 from ...flow.blocking import run
-from ...middleware.offline import OfflineMiddleware
 from ...model import Ref
 from ...model.operation import Caller
 from ...model.settings import Settings
-from ...operations import Operations
+from ...operations import Operations, make_offline_middleware
 from ...project.manifest.compiled import Manifest
 from ...project.outcome import ValueStatus, wipe_outcomes
 from ...project.project import Project, load_project
@@ -48,7 +47,7 @@ class ProjectReader:
         self.operations = Operations(
             PROVIDERS.choice(self._settings),
             timeout=handed["timeout"],
-            offline=None if seconds is None else OfflineMiddleware(seconds, serves=True),
+            offline=None if seconds is None else make_offline_middleware(seconds, serves=True),
             caller=Caller("factorywager", "run", self._settings.reason, handed["purpose"]),
         )
         self._uses = RuleUsageLog(self._project.root)

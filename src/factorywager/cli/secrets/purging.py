@@ -13,11 +13,10 @@ from ...addons.sync.record import JOURNAL_KIND as SYNCS
 from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...middleware.history import RECORD_KIND
-from ...middleware.offline import OfflineMiddleware
 from ...model import Ref, Secret
 from ...model.home import records_home
 from ...model.secret import is_protected
-from ...operations import Operations, leaks
+from ...operations import Operations, leaks, make_offline_middleware
 from ...project.migrated.notes import MIGRATIONS
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
 from ...records.journal import Journal
@@ -248,7 +247,7 @@ def renew_history(operations: Operations) -> Flow[None]:
 
 def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
     """Remove it from the offline copy of a server, whether or not that is in use now."""
-    offline, terms = OfflineMiddleware(0, serves=False), operations.terms()
+    offline, terms = make_offline_middleware(0, serves=False), operations.terms()
     try:
         copy = offline.copy((yield from operations.serving(terms)), terms)
         if copy is not None:

@@ -28,7 +28,10 @@ from ...model.ref import is_reserved
 from ..stack import CallNext, OperationContext
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ...stores.store import Store, Terms
+    from .. import BaseOperations
     from .copies import CachedValues, OfflineCache
 
 T = TypeVar("T")
@@ -41,6 +44,7 @@ class OfflineMiddleware:
 
     Args:
         seconds: how long a value may be used after it was read from the server.
+        open_keys: opens the local store that keeps the key of the cache.
         serves: whether to fill and use the cache. If false, secrets that are written are only removed from it.
 
     .. versionadded:: 1.4
@@ -49,8 +53,9 @@ class OfflineMiddleware:
     verbs = _READING | frozenset(verb for verb in Verb.ALL if verb.writes)
     every_read = False
 
-    def __init__(self, seconds: float, *, serves: bool = True) -> None:
+    def __init__(self, seconds: float, open_keys: Callable[[Terms], BaseOperations], *, serves: bool) -> None:
         self.seconds = seconds
+        self._open_keys = open_keys
         self._serves = serves
         self._copies: dict[tuple[str, str], OfflineCache] = {}
 
@@ -74,7 +79,9 @@ class OfflineMiddleware:
         if found is None:
             from .copies import OfflineCache
 
-            found = self._copies.setdefault((store.name, where), OfflineCache(store.name, where, terms))
+            found = self._copies.setdefault(
+                (store.name, where), OfflineCache(store.name, where, self._open_keys(terms))
+            )
         return found
 
     def _call_with_fallback(

@@ -14,11 +14,11 @@ from ...model.named_tuple import NamedTuple
 from ...model.partial_values import PartialValues
 from ...model.ref import OFFLINE
 from ...records.vaults import KeyStore, RecordVault
-from ...stores.registry import open_user_store
 
 if TYPE_CHECKING:
     from ...stores.store import Terms
     from ...stores.vault.entries import VaultEntries
+    from .. import BaseOperations
 
 RECORD_KIND: Final = "offline"
 
@@ -43,24 +43,23 @@ class OfflineCache:
     Args:
         store: the store's name.
         where: the server's address, from the store's ``where()``.
+        keys: the local store that keeps the vault's key; it is closed with the cache.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, store: str, where: str, terms: Terms) -> None:
-        from ...operations import Operations
-
+    def __init__(self, store: str, where: str, keys: BaseOperations) -> None:
         place = hashlib.sha256(where.encode()).hexdigest()[:16]
         self.directory = records_home(RECORD_KIND, f"{store}-{place}")
-        self._own = Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
+        self._keys = keys
         self._vault = RecordVault(
-            self.directory, KeyStore(self._own), "the offline cache", "values are fetched from the server again"
+            self.directory, KeyStore(self._keys), "the offline cache", "values are fetched from the server again"
         )
 
     def close(self) -> None:
         """Close the copy, and the store that keeps its key."""
         self._vault.close()
-        self._own.close()
+        self._keys.close()
 
     def save(self, service: str, names: Sequence[str], found: PartialValues[Secret], terms: Terms) -> Flow[None]:
         """Keep values that were just read.
