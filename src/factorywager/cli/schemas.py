@@ -61,8 +61,8 @@ def find_document_type(name: str) -> Any:
 
 @cache
 def _import_document_modules() -> list[ModuleType]:
-    """The modules of documents, one beside the commands of each capability."""
-    packages = {find_module_name(name).rpartition(".")[0] for name in NAMES}
+    """The modules of documents, one beside the commands of each capability, and the shared one of this package."""
+    packages = {__package__} | {find_module_name(name).rpartition(".")[0] for name in NAMES}
     return [import_module(f"{each}.documents") for each in sorted(packages) if find_spec(f"{each}.documents")]
 
 

@@ -15,7 +15,7 @@ from ..results import Result
 from ..session import Session
 
 if TYPE_CHECKING:
-    from ...addons.diagnostics.commands.documents import Completion
+    from .documents import Completion
 
 Shell = Literal["bash", "zsh", "fish", "powershell"]
 

@@ -13,8 +13,8 @@ from ..results import Result
 from ..session import Session
 
 if TYPE_CHECKING:
-    from ...addons.diagnostics.commands.documents import Program
     from ...model.build import Build
+    from .documents import Program
 
 _GIT_TIMEOUT: Final = 10  # seconds
 

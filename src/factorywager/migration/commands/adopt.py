@@ -19,7 +19,7 @@ from .. import adopt
 from ..adopt import Adoption
 
 if TYPE_CHECKING:
-    from ...cli.secrets.commands.documents import Adopted, Adoptions
+    from .documents import Adopted, Adoptions
 
 _NAMELESS: Final = "the entry has no user name"
 _SET: Final = "fw set --service SERVICE NAME"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
+from ...cli.documents import Writer
 from ...cli.schemas import Moment, Schema
 
 
@@ -151,3 +152,35 @@ class MigrationRuns(TypedDict):
 
     store: str
     migrations: list[MigrationRun]
+
+
+class Adopted(TypedDict):
+    """The outcome for one entry."""
+
+    service: str
+    name: str
+    writer: Writer
+    outcome: Annotated[
+        Literal["new", "conflict", "adopted", "unchanged", "empty", "not-written"],
+        Schema(
+            description="unchanged: the secret already has this value; empty: skipped; conflict: the secret, or "
+            "another application's entry with the same name, has a different value, so nothing was written; "
+            "not-written: an earlier step failed; new: would be copied (--dry-run)"
+        ),
+    ]
+    removed: Annotated[bool, Schema(description="whether the other application's entry was removed")]
+
+
+class NotAdopted(TypedDict):
+    """An entry of another program that stays there."""
+
+    service: str
+    writer: Writer
+    why: str
+
+
+class Adoptions(TypedDict):
+    store: str
+    dry_run: bool
+    entries: list[Adopted]
+    left: list[NotAdopted]

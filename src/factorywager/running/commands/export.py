@@ -39,10 +39,10 @@ from ..exports.reserved_names import describe_reserved, select_reserved
 from ..selection import VariableSelection
 
 if TYPE_CHECKING:
-    from ...cli.project.commands.documents import ExportedAll
     from ...project.dotenv.delivery import DotenvDelivery
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
+    from .documents import ExportedAll
 
 _GITHUB = "github"
 _SYSTEMD = "systemd-creds"

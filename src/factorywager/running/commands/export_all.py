@@ -24,9 +24,9 @@ from ..exports.seeds import find_seed
 from .export import write_output
 
 if TYPE_CHECKING:
-    from ...cli.project.commands.documents import ExportedAll
     from ...cli.session import Session
     from ...project.inventory import Inventory, ValueLocation
+    from .documents import ExportedAll
     from .export import Options
 
 

@@ -41,9 +41,9 @@ from ..exports.hooks import HOOKS, WatchedFiles, build_hook_script
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ...cli.project.commands.documents import HookScript
     from ...project.project import Project
     from ...project.resolver import Resolver
+    from .documents import HookScript
 
 Shell = Literal["bash", "zsh", "fish", "nushell", "powershell", "direnv"]
 

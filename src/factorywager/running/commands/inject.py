@@ -26,7 +26,7 @@ from ...flow import Deadline
 from ..template import TemplateError, TemplateSlot, parse_template, render_template
 
 if TYPE_CHECKING:
-    from ...cli.project.commands.documents import Injected
+    from .documents import Injected
 
 _MAX_TEMPLATE_BYTES = 1 << 24  # bytes of a template
 

@@ -29,7 +29,7 @@ from ..restorer import BackupRestorer
 from .keys import load_identities
 
 if TYPE_CHECKING:
-    from ....cli.history.commands.documents import Restored
+    from ....cli.documents import Restored
     from .documents import BackupRestored, EntryMerged
 
 _MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen

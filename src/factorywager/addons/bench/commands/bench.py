@@ -22,8 +22,8 @@ from ....system.files.private import check_writable
 
 if TYPE_CHECKING:
     from ....flow.progress import Progress
-    from ...diagnostics.commands.documents import Benchmark
     from ..cases import Bench, BenchOutcome
+    from .documents import Benchmark
 
 _MAX_ROUNDS = 10_000
 

@@ -19,7 +19,7 @@ from ....system.terminal.width import terminal_width
 from .example_project import ENTRIES, ExampleProject
 
 if TYPE_CHECKING:
-    from ...diagnostics.commands.documents import Demonstrated, SceneShown
+    from .documents import Demonstrated, SceneShown
 
 _INDENT: Final = "  "
 

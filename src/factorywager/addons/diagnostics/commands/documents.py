@@ -1,10 +1,10 @@
-"""The documents of the commands about the program itself: `doctor`, `checkup`, `bench`, `demo` and others."""
+"""The documents of `doctor`, `checkup` and `status`."""
 
 from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import Moment, Schema
 
 
 class Finding(TypedDict):
@@ -57,93 +57,6 @@ class Checkup(TypedDict):
     findings: list[Exposed]
     unchecked: list[Unchecked]
     not_searched: Annotated[list[str], Schema(description="the kinds of files that a checkup always skips")]
-
-
-class Machine(TypedDict):
-    system: str
-    processor: str
-    cores: int
-    python: str
-
-
-class Measured(TypedDict):
-    """One result of `bench`."""
-
-    key: str
-    group: str
-    who: str
-    secrets: Annotated[int, Schema(minimum=1, description="number of secrets in each sample")]
-    unit: Literal["ns", "bytes"]
-    samples: Annotated[int, Schema(minimum=1)]
-    median: Annotated[float, Schema(description="median of the samples; each sample covers all of its secrets")]
-    p10: Annotated[float, Schema(description="10th percentile of the samples")]
-    p90: Annotated[float, Schema(description="90th percentile of the samples")]
-
-
-class LeftOut(TypedDict):
-    """One thing that `bench` could not measure."""
-
-    name: str
-    reason: str
-
-
-class Goal(TypedDict):
-    """One goal of the project's own ``benchmarks/``."""
-
-    what: str
-    against: str
-    key: str
-    other: str | None
-    kind: Literal["ratio", "each", "over", "ns"]
-    bound: float
-    at_least: bool
-    value: float | None
-    reached: Annotated[bool | None, Schema(description="null if a case was skipped")]
-
-
-class Benchmark(TypedDict):
-    version: str
-    date: Moment
-    machine: Machine
-    store: str
-    rounds: int
-    results: list[Measured]
-    absent: list[LeftOut]
-    goals: Annotated[
-        list[Goal], Schema(description="always empty, except in the output of the repository's benchmarks/")
-    ]
-    analysis: list[str]
-
-
-class Completion(TypedDict):
-    shell: Literal["bash", "zsh", "fish", "powershell"]
-    script: str
-
-
-class Program(TypedDict):
-    version: str
-    python: str
-    platform: str
-    commit: Annotated[str | None, Schema(description="the git commit of the build; null if unknown")]
-    modified: Annotated[bool | None, Schema(description="whether the code differs from that commit; null if unknown")]
-    native_client: Annotated[bool, Schema(description="whether `fw` is the compiled client, which can use the daemon")]
-
-
-class SceneShown(TypedDict):
-    """One scene of `demo`."""
-
-    title: str
-    command: str
-    call: Annotated[str, Schema(description="the equivalent Python call, or an empty string")]
-    said: list[str]
-
-
-class Demonstrated(TypedDict):
-    store: str
-    service: str
-    scenes: list[SceneShown]
-    deleted: int
-    dry_run: DryRun
 
 
 class StatusFinding(TypedDict):

@@ -1,16 +1,10 @@
-"""The documents of `history`, `restore`, `diff`, `purge` and `status`."""
+"""The document of `diff`."""
 
 from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ...schemas import DryRun, Moment, Schema
-
-
-class Version(TypedDict):
-    version: int
-    written: Moment | None
-    current: bool
+from ...schemas import Schema
 
 
 class PartCompared(TypedDict):
@@ -33,25 +27,3 @@ class Compared(TypedDict):
     versions: list[int]
     same: bool
     parts: list[PartCompared]
-
-
-class Purged(TypedDict):
-    """An entry that was removed with its history."""
-
-    service: str
-    name: str
-    store: str
-    versions: Annotated[int, Schema(description="number of versions removed")]
-    runs: Annotated[
-        dict[str, int], Schema(description="migrations, rotations, syncs and integrations that can no longer be undone")
-    ]
-    unreached: Annotated[list[str], Schema(description="places where the value may still exist")]
-    dry_run: DryRun
-
-
-class Restored(TypedDict):
-    service: str
-    name: str
-    store: str
-    restored: Annotated[int | None, Schema(description="the restored version; null in a dry run")]
-    dry_run: DryRun

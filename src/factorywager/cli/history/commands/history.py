@@ -15,7 +15,7 @@ from ...session import Session
 from ...times import format_iso, format_local
 
 if TYPE_CHECKING:
-    from .documents import Version
+    from ...documents import Version
 
 
 class Options(CommonOptions):

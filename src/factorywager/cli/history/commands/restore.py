@@ -17,7 +17,7 @@ from ...session import Session
 from .diff import find_latest_two_versions
 
 if TYPE_CHECKING:
-    from .documents import Restored
+    from ...documents import Restored
 
 
 class Options(DryRunOptions):

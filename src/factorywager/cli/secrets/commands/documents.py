@@ -4,20 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, NotRequired, TypedDict, get_args
 
+from ...documents import Writer
 from ...schemas import DryRun, Moment, Schema
-
-Writer = Literal["python-keyring", "keytar", "go-keyring", "keyring-rs"]
-
-
-class Stored(TypedDict):
-    """One entry that was stored."""
-
-    service: str
-    name: str
-    store: str
-    stored: bool
-    dry_run: DryRun
-    value: NotRequired[Annotated[str, Schema(description="the generated value, with `set --generate --show`")]]
 
 
 class StoredMany(TypedDict):
@@ -167,33 +155,15 @@ class Listed(TypedDict):
     source: NotRequired[Annotated[str, Schema(description="for a project's variable in another source, its place")]]
 
 
-class Adopted(TypedDict):
-    """The outcome for one entry."""
+class Purged(TypedDict):
+    """An entry that was removed with its history."""
 
     service: str
     name: str
-    writer: Writer
-    outcome: Annotated[
-        Literal["new", "conflict", "adopted", "unchanged", "empty", "not-written"],
-        Schema(
-            description="unchanged: the secret already has this value; empty: skipped; conflict: the secret, or "
-            "another application's entry with the same name, has a different value, so nothing was written; "
-            "not-written: an earlier step failed; new: would be copied (--dry-run)"
-        ),
-    ]
-    removed: Annotated[bool, Schema(description="whether the other application's entry was removed")]
-
-
-class NotAdopted(TypedDict):
-    """An entry of another program that stays there."""
-
-    service: str
-    writer: Writer
-    why: str
-
-
-class Adoptions(TypedDict):
     store: str
-    dry_run: bool
-    entries: list[Adopted]
-    left: list[NotAdopted]
+    versions: Annotated[int, Schema(description="number of versions removed")]
+    runs: Annotated[
+        dict[str, int], Schema(description="migrations, rotations, syncs and integrations that can no longer be undone")
+    ]
+    unreached: Annotated[list[str], Schema(description="places where the value may still exist")]
+    dry_run: DryRun

@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
     from ....model import Ref
     from ....project.manifest.compiled import Declaration
+    from ...documents import Stored
     from ...session import Session
-    from .documents import Stored
     from .set import Options
 
 _LENGTHS: Final = range(8, 4097)  # characters; systems that take fewer than 8 are better given a value by hand

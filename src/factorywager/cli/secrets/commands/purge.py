@@ -23,7 +23,7 @@ from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import warn_if_value_remains
 
 if TYPE_CHECKING:
-    from ...history.commands.documents import Purged
+    from .documents import Purged
 
 
 class Options(ConfirmedOptions):

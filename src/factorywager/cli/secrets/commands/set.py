@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ....model import Ref
-    from .documents import Stored
+    from ...documents import Stored
 
 
 class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):

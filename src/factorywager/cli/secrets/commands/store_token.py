@@ -16,7 +16,7 @@ from ..naming import resolve_fixed_name
 from .set import store_value
 
 if TYPE_CHECKING:
-    from .documents import Stored
+    from ...documents import Stored
 
 
 class Options(ConfirmedOptions):

@@ -15,7 +15,7 @@ from ...session import Session
 from .. import current
 
 if TYPE_CHECKING:
-    from ...secrets.commands.documents import Stored
+    from ...documents import Stored
 
 
 class Options(DryRunOptions):

@@ -12,7 +12,7 @@ from ...results import Result
 from ...session import Session
 
 if TYPE_CHECKING:
-    from ...history.commands.documents import Version
+    from ...documents import Version
 
 Options = history.Options
 

@@ -1,0 +1,24 @@
+"""The document of `demo`."""
+
+from __future__ import annotations
+
+from typing import Annotated, TypedDict
+
+from ....cli.schemas import DryRun, Schema
+
+
+class SceneShown(TypedDict):
+    """One scene of `demo`."""
+
+    title: str
+    command: str
+    call: Annotated[str, Schema(description="the equivalent Python call, or an empty string")]
+    said: list[str]
+
+
+class Demonstrated(TypedDict):
+    store: str
+    service: str
+    scenes: list[SceneShown]
+    deleted: int
+    dry_run: DryRun

@@ -1,0 +1,21 @@
+"""The documents of `completion` and `version`."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, TypedDict
+
+from ..schemas import Schema
+
+
+class Completion(TypedDict):
+    shell: Literal["bash", "zsh", "fish", "powershell"]
+    script: str
+
+
+class Program(TypedDict):
+    version: str
+    python: str
+    platform: str
+    commit: Annotated[str | None, Schema(description="the git commit of the build; null if unknown")]
+    modified: Annotated[bool | None, Schema(description="whether the code differs from that commit; null if unknown")]
+    native_client: Annotated[bool, Schema(description="whether `fw` is the compiled client, which can use the daemon")]
