@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from .. import __version__
 from ..errors import ArgumentValueError
 from ..system.terminal.width import terminal_width, wrap_lines
 from .mistyped import make_unknown_command_error
@@ -52,8 +54,6 @@ def handle_non_command(line: CommandLine) -> int:
     if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in FAMILIES):
         return _help([line.command] if line.command else [], line.arguments)
     if line.arguments[:1] in (["--version"], ["-V"]) and not line.command:
-        from .commands.version import format_version
-
         write(format_version().encode() + b"\n")
         return 0
     if line.command == "help":
@@ -162,3 +162,12 @@ def print_command_help(program: str, command: CommandModule) -> int:
         ).encode()
     )
     return 0
+
+
+def format_version() -> str:
+    """The version of this program, and what runs it."""
+    return f"factorywager {__version__} (Python {format_python_version()}, {sys.platform})"
+
+
+def format_python_version() -> str:
+    return ".".join(map(str, sys.version_info[:3]))

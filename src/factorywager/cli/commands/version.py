@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ... import __path__ as package_path
 from ... import __version__
 from ...errors import DeadlineError, PlatformError
+from ..help import format_python_version, format_version
 from ..options import CommonOptions
 from ..results import Result
 from ..session import Session
@@ -29,7 +30,7 @@ def run(session: Session, options: Options) -> Result[Program]:
     build = find_build(package_path[0], _run_git)
     document: Program = {
         "version": __version__,
-        "python": _format_python_version(),
+        "python": format_python_version(),
         "platform": sys.platform,
         "commit": build.commit,
         "modified": build.modified,
@@ -37,11 +38,6 @@ def run(session: Session, options: Options) -> Result[Program]:
     }
     # One line that starts like `--version`, because scripts cut the version out of it.
     return Result(lambda: document, text=f"{format_version()} {_describe_build(build)}")
-
-
-def format_version() -> str:
-    """The version of this program, and what runs it."""
-    return f"factorywager {__version__} (Python {_format_python_version()}, {sys.platform})"
 
 
 def _describe_build(build: Build) -> str:
@@ -61,7 +57,3 @@ def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
     except (PlatformError, DeadlineError):
         return b""
     return finished.output if finished.status == 0 else b""
-
-
-def _format_python_version() -> str:
-    return ".".join(map(str, sys.version_info[:3]))

@@ -18,7 +18,7 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
     opener = openers.get(mode, "a key file")
     session.output.note(f"created a vault in {path}, protected by {opener} (run `fw vault rekey` to change this)")
     if file and mode == "passphrase":
-        from .commands.passphrases import make_passphrase_reader
+        from .passphrases import make_passphrase_reader
 
         make_passphrase_reader(session, file)().wipe()  # warns if it is weak
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ....cli.protect.sheet_input import prompt_for_sheets, read_sheet_file
 from ....cli.protect.sheet_text import has_sheet
 from ....cli.terminal.secret_input import read_stdin
-from ....cli.vault.commands.passphrases import warn_if_weak
+from ....cli.vault.passphrases import warn_if_weak
 from ....errors import ArgumentValueError, AuthenticationError, InteractionNotAllowedError
 from ....flow import Deadline
 from ....formats.age.identities import is_encrypted, read_identities

@@ -14,8 +14,8 @@ from collections import Counter
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.history.commands import restore
-from ....cli.options import argument, option, optional, parse_version_number
+from ....cli.history.versions import restore_version
+from ....cli.options import DryRunOptions, argument, option, optional, parse_version_number
 from ....cli.results import Result, Table
 from ....cli.secrets.naming import format_command_argument
 from ....cli.session import Session
@@ -54,7 +54,7 @@ def _parse_version(text: str) -> int:
         raise
 
 
-class Options(restore.Options):
+class Options(DryRunOptions):
     name: str = argument("FILE", "the backup file")
     version: int | None = optional(
         "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_parse_version
@@ -69,7 +69,7 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
         now = "fw restore NAME VERSION --store vault"
         session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{now}`")
         session.settings = session.settings.under(store="vault")
-        former: Result[Any] = restore.run(session, options)
+        former: Result[Any] = restore_version(session, options, options.name, options.version)
         return former
     if not os.path.lexists(options.name):
         raise ArgumentValueError(

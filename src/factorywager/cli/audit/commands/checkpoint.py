@@ -19,7 +19,7 @@ from ....system.files.writing import write_atomically
 from ...options import DryRunOptions, option, parse_output_path
 from ...results import Result
 from ...session import Session
-from .common import find_log
+from ..current import find_log
 
 if TYPE_CHECKING:
     from ....operations import Operations

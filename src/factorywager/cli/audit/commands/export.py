@@ -22,7 +22,7 @@ from ...options import CommonOptions, argument, option, parse_output_path
 from ...output import write
 from ...results import Result
 from ...session import Session
-from .common import find_log_and_seed
+from ..current import find_log_and_seed
 
 _CURSOR: Final = FileKind("an export cursor", 1 << 10)
 # ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions refuse it

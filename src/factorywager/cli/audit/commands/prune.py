@@ -13,7 +13,7 @@ from ...options import DryRunOptions, argument
 from ...results import Result
 from ...session import Session
 from ...times import parse_past_time
-from .common import find_log_and_seed
+from ..current import find_log_and_seed
 
 if TYPE_CHECKING:
     from .documents import AuditPruned

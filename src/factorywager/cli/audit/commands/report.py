@@ -16,7 +16,7 @@ from ...options import CommonOptions, option
 from ...results import Result, Table
 from ...session import Session
 from ...times import parse_past_time
-from .common import describe_verdict, find_log, read_latest_events
+from ..current import describe_verdict, find_log, read_latest_events
 
 if TYPE_CHECKING:
     from .documents import AuditReport

@@ -16,7 +16,7 @@ from ...options import CommonOptions, option
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from .common import read_events
+from ..current import read_events
 
 if TYPE_CHECKING:
     from .documents import AuditRemark

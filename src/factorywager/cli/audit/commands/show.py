@@ -24,7 +24,7 @@ from ...results import Result, Table
 from ...secrets.naming import match_name
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from .common import follow_events, read_latest_events
+from ..current import follow_events, read_latest_events
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

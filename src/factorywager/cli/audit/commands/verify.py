@@ -20,7 +20,7 @@ from ....records import signing
 from ...options import CommonOptions, flag, option
 from ...results import Result
 from ...session import Session
-from .common import OpenedLog, describe_verdict, find_log
+from ..current import OpenedLog, describe_verdict, find_log
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import NotFoundError
 from ....middleware.history.comparing import compare
 from ....model import Ref, Secret
 from ....records import keys
@@ -18,6 +17,7 @@ from ...options import CommonOptions, argument, optional, parse_version_number
 from ...results import Result, Table
 from ...secrets.naming import resolve_for_reading
 from ...session import Session
+from ..versions import find_latest_two_versions, list_version_numbers
 
 if TYPE_CHECKING:
     from .documents import Compared
@@ -84,24 +84,5 @@ def _choose_versions(session: Session, ref: Ref, options: Options) -> tuple[int,
     if options.version is not None and options.other is not None:
         return options.version, options.other
     if options.version is not None:
-        return options.version, _list_version_numbers(session, ref)[-1]
+        return options.version, list_version_numbers(session, ref)[-1]
     return find_latest_two_versions(session, ref)
-
-
-def find_latest_two_versions(session: Session, ref: Ref) -> tuple[int, int]:
-    """The previous version and the current one.
-
-    Raises:
-        NotFoundError: there is no such entry, or it has one version only.
-    """
-    numbers = _list_version_numbers(session, ref)
-    if len(numbers) == 1:
-        raise session.operations.error(NotFoundError, "no previous version exists", ref)
-    return numbers[-2], numbers[-1]
-
-
-def _list_version_numbers(session: Session, ref: Ref) -> list[int]:
-    numbers = [version.number for version in session.run(session.operations.versions(ref))]
-    if not numbers:
-        raise session.operations.missing(ref)
-    return numbers

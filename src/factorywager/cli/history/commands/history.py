@@ -9,10 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...options import CommonOptions, argument
-from ...results import Result, Table
-from ...secrets.naming import resolve_for_reading
+from ...results import Result
 from ...session import Session
-from ...times import format_iso, format_local
+from ..versions import list_versions
 
 if TYPE_CHECKING:
     from ...documents import Version
@@ -23,18 +22,4 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[list[Version]]:
-    ref = resolve_for_reading(session, options.name)
-    versions = session.run(session.operations.versions(ref))
-    if not versions:
-        raise session.operations.missing(ref)
-    rows = [
-        (str(version.number), format_local(version.written, seconds=True), "*" if version.current else "")
-        for version in versions
-    ]
-    return Result(
-        lambda: [
-            {"version": version.number, "written": format_iso(version.written), "current": version.current}
-            for version in versions
-        ],
-        table=Table(("VERSION", "MODIFIED", "CURRENT"), rows),
-    )
+    return list_versions(session, options.name)

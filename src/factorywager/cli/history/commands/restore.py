@@ -10,11 +10,8 @@ from typing import TYPE_CHECKING
 
 from ...options import DryRunOptions, argument, optional, parse_version_number
 from ...results import Result
-from ...secrets.labels import label_secret
-from ...secrets.naming import resolve_for_changing
-from ...secrets.remaining_values import warn_if_unused
 from ...session import Session
-from .diff import find_latest_two_versions
+from ..versions import restore_version
 
 if TYPE_CHECKING:
     from ...documents import Restored
@@ -28,17 +25,4 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[Restored]:
-    ref = resolve_for_changing(session, options.name)
-    number = find_latest_two_versions(session, ref)[0] if options.version is None else options.version
-    session.run(session.operations.restore(ref, number))
-    warn_if_unused(session, ref)
-    return Result(
-        lambda: {
-            "service": ref.service,
-            "name": ref.name,
-            "store": session.store,
-            "restored": None if options.dry_run else number,
-            "dry_run": options.dry_run,
-        },
-        note=f"{options.tense('restored', 'restore')} version {number} of {label_secret(session, ref)}",
-    )
+    return restore_version(session, options, options.name, options.version)

@@ -7,16 +7,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...history.commands import history
+from ...history.versions import list_versions
+from ...options import CommonOptions, argument
 from ...results import Result
 from ...session import Session
 
 if TYPE_CHECKING:
     from ...documents import Version
 
-Options = history.Options
+
+class Options(CommonOptions):
+    name: str = argument("NAME", "name of the secret")
 
 
-def run(session: Session, options: history.Options) -> Result[list[Version]]:
+def run(session: Session, options: Options) -> Result[list[Version]]:
     session.settings = session.settings.under(store="vault")
-    return history.run(session, options)
+    return list_versions(session, options.name)

@@ -18,7 +18,7 @@ from ...options import DryRunOptions, flag, option
 from ...results import Result
 from ...session import Session
 from .. import current
-from .passphrases import make_passphrase_prompt
+from ..passphrases import make_passphrase_prompt
 from .status import make_status_result
 
 if TYPE_CHECKING:

@@ -17,8 +17,8 @@ from ...results import Result
 from ...session import Session
 from ...terminal.progress import make_step_progress
 from .. import current
+from ..passphrases import make_passphrase_prompt, make_passphrase_reader
 from .init import MODES
-from .passphrases import make_passphrase_prompt, make_passphrase_reader
 from .status import make_status_result
 
 if TYPE_CHECKING:

@@ -1,0 +1,74 @@
+"""List and restore a secret's versions, for `history`, `restore` and their deprecated aliases in `fw vault`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...errors import NotFoundError
+from ...model import Ref
+from ..options import DryRunOptions
+from ..results import Result, Table
+from ..secrets.labels import label_secret
+from ..secrets.naming import resolve_for_changing, resolve_for_reading
+from ..secrets.remaining_values import warn_if_unused
+from ..session import Session
+from ..times import format_iso, format_local
+
+if TYPE_CHECKING:
+    from ..documents import Restored, Version
+
+
+def find_latest_two_versions(session: Session, ref: Ref) -> tuple[int, int]:
+    """The previous version and the current one.
+
+    Raises:
+        NotFoundError: there is no such entry, or it has one version only.
+    """
+    numbers = list_version_numbers(session, ref)
+    if len(numbers) == 1:
+        raise session.operations.error(NotFoundError, "no previous version exists", ref)
+    return numbers[-2], numbers[-1]
+
+
+def list_version_numbers(session: Session, ref: Ref) -> list[int]:
+    numbers = [version.number for version in session.run(session.operations.versions(ref))]
+    if not numbers:
+        raise session.operations.missing(ref)
+    return numbers
+
+
+def list_versions(session: Session, name: str) -> Result[list[Version]]:
+    """Return the versions of a secret as a table."""
+    ref = resolve_for_reading(session, name)
+    versions = session.run(session.operations.versions(ref))
+    if not versions:
+        raise session.operations.missing(ref)
+    rows = [
+        (str(version.number), format_local(version.written, seconds=True), "*" if version.current else "")
+        for version in versions
+    ]
+    return Result(
+        lambda: [
+            {"version": version.number, "written": format_iso(version.written), "current": version.current}
+            for version in versions
+        ],
+        table=Table(("VERSION", "MODIFIED", "CURRENT"), rows),
+    )
+
+
+def restore_version(session: Session, options: DryRunOptions, name: str, version: int | None) -> Result[Restored]:
+    """Restore a version of a secret; by default, the previous one."""
+    ref = resolve_for_changing(session, name)
+    number = find_latest_two_versions(session, ref)[0] if version is None else version
+    session.run(session.operations.restore(ref, number))
+    warn_if_unused(session, ref)
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "restored": None if options.dry_run else number,
+            "dry_run": options.dry_run,
+        },
+        note=f"{options.tense('restored', 'restore')} version {number} of {label_secret(session, ref)}",
+    )
