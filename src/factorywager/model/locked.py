@@ -325,3 +325,6 @@ class LockedBuffer:
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a locked buffer cannot be pickled or copied")
+
+
+MAX_INPUT_SIZE: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongError
 from ...flow import Deadline
 from ...model import Secret
-from ...model.locked import LockedBuffer
+from ...model.locked import MAX_INPUT_SIZE, LockedBuffer
 from ...system.files.descriptor import find_value_span, read_into
-from ...system.terminal.input_buffer import MAX_INPUT_SIZE
 
 if TYPE_CHECKING:
     from ..session import Session

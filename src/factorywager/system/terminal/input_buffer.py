@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from ...errors import ArgumentValueError, TooLongError
-from ...model.locked import LockedBuffer
+from ...model.locked import MAX_INPUT_SIZE, LockedBuffer
 from ...model.shell import redirect_input
 
 _ENTER, _BACKSPACE, _END, _KILL_LINE, _KILL_WORD, _LITERAL, _ESCAPE = b"\n", b"\b\x7f", 0x04, 0x15, 0x17, 0x16, 0x1B
@@ -182,6 +182,3 @@ def _is_complete_sequence(sequence: bytes) -> bool:
     if len(sequence) == 2:
         return sequence[1] not in b"[O"
     return 0x40 <= sequence[-1] <= 0x7E or len(sequence) == _MAX_SEQUENCE_LENGTH
-
-
-MAX_INPUT_SIZE: Final = 1 << 20  # bytes; no credential is that long, but a file piped in by mistake may be

@@ -9,9 +9,9 @@ from typing import Final
 
 from ...errors import CanceledError, TooLongError
 from ...flow import Deadline
-from ...model.locked import LockedBuffer
+from ...model.locked import MAX_INPUT_SIZE, LockedBuffer
 from ..files.descriptor import open_terminal, read_into, wait_readable
-from .input_buffer import MAX_INPUT_SIZE, InputBuffer
+from .input_buffer import InputBuffer
 from .no_echo import NoEcho
 
 # termios(3): a terminal hands over lines of at most 4,096 bytes, newline included, and drops what is beyond
