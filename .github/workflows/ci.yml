@@ -167,7 +167,7 @@ jobs:
         run: |
           pipx install ".[cli]"
           pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
-      - name: Install python-keyring, which tests/stores/credential_manager compares with
+      - name: Install python-keyring, which the tests compare with
         run: python -m pip install --no-deps --require-hashes -r requirements/keyring.txt
       - name: Check the store
         run: python -m factorywager doctor --store credential-manager

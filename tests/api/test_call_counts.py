@@ -24,7 +24,15 @@ NAMES = [f"name-{number}" for number in range(50)]
 # Not counted: whether a call fills a slab of locked memory depends on the secrets that earlier tests still hold.
 _SLABS = tuple(
     f"model/locked.py:{name}"
-    for name in ("_Size._offer", "_Size._grow", "_Size._retire", "_sweep", "Slab.", "_mapped", "_lock")
+    for name in (
+        "_SizeClass._offer",
+        "_SizeClass._grow",
+        "_SizeClass._retire",
+        "_sweep",
+        "Slab.",
+        "_map_anonymous",
+        "_lock",
+    )
 )
 
 

@@ -31,7 +31,9 @@ def _entering(change: str) -> Callable[[], None]:
 
     def replace() -> None:
         begin, _, _ = private_network.CODE.partition("from ")
-        private_network.CODE = f"{begin}from factorywager.system import private_network as it; {change}; it.enter()"
+        private_network.CODE = (
+            f"{begin}from factorywager.addons.sandbox import private_network as it; {change}; it.enter()"
+        )
 
     return replace
 
@@ -56,7 +58,10 @@ def _environment() -> None:
 
 def _keyring() -> None:
     keyctl.join_new_session_keyring = lambda **_: None
-    _entering("from factorywager.system import launch; it.alone = launch.alone = lambda **_: None")()
+    _entering(
+        "from factorywager.system import launch; it.drop_inherited_state = launch.drop_inherited_state = "
+        "lambda **_: None"
+    )()
 
 
 WITHOUT: dict[str, Callable[[], None]] = {

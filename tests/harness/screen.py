@@ -40,10 +40,10 @@ class MadeUpSource:
             raise self.overview
         show(self.overview)
 
-    def details(self, overview: Overview, ref: Ref) -> EntryDetails:
+    def read_details(self, overview: Overview, ref: Ref) -> EntryDetails:
         return self.found
 
-    def perform(self, words: str) -> Result[Any]:
+    def run_command(self, words: str) -> Result[Any]:
         return Result(value=Secret(VALUE))
 
     def watch(self, changed: Callable[[], object]) -> None:

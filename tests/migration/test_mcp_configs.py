@@ -328,7 +328,7 @@ def kill(step):
     if step.what == sys.argv[1]:
         os.kill(os.getpid(), 9)
 
-progress.of_steps = lambda output: contextlib.nullcontext(kill)
+progress.make_step_progress = lambda output: contextlib.nullcontext(kill)
 main.main(["import", ".mcp.json"])
 """
 

@@ -102,7 +102,7 @@ def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
         views = []
         atexit.register(lambda: print("at exit", any(views[1])))
         from factorywager.model import arena
-        if {kind!r} == "locked": arena._secret_mapping = lambda size: None
+        if {kind!r} == "locked": arena._map_secret_memory = lambda size: None
         collected, kept = arena.Arena(4096), arena.Arena(4096)
         views += [memoryview(each._secret if each.hidden else each._locked._slab.map) for each in (collected, kept)]
         for each in (collected, kept): each.put(memoryview(b"needle"))

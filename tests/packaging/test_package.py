@@ -121,7 +121,7 @@ def test_pytest_finds_the_plug_in(wheel: Path) -> None:
 
 @pytest.mark.long
 def test_the_hint_for_an_extra_is_a_command_that_installs_it(installed: Path) -> None:
-    code = "from factorywager.model.installation import *; print(with_extra('team'))"
+    code = "from factorywager.model.installation import *; print(format_extra_hint('team'))"
     said = _run(installed, "python", "-c", code, lent="")  # what is lent has pip, and this package's own records
     assert said.startswith("run: uv pip install --python "), said  # this environment has no pip
     assert said.endswith(".whl[team]'\n"), said

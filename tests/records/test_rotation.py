@@ -35,7 +35,7 @@ NOW = 1_800_000_000
 def page(tmp_path_factory: pytest.TempPathFactory) -> ModuleType:
     """The code on the page, as a module."""
     assert ledger.__doc__ is not None
-    _, _, rest = inspect.cleandoc(ledger.__doc__).partition("complete::\n\n")
+    _, _, rest = inspect.cleandoc(ledger.__doc__).partition("one login::\n\n")
     code, _, _ = rest.partition("\n\n(tests/")
     directory = tmp_path_factory.mktemp("page")
     (directory / "page_of_the_ledger.py").write_text(textwrap.dedent(code))

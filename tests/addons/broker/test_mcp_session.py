@@ -19,6 +19,7 @@ from factorywager.running import agent_variables
 from factorywager.running.environment import build_environment, read_own_environment
 from factorywager.system.bus import address
 from factorywager.system.bus.address import BusAddress, session_bus_addresses
+from harness.sources import ROOT
 
 
 def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
@@ -81,7 +82,7 @@ def test_given_values_are_not_packed_and_their_loss_is_reported(own_environment:
 
 
 def test_every_variable_that_a_store_reads_is_restored() -> None:
-    stores = Path(agent_variables.__file__).parents[1] / "stores"
+    stores = ROOT / "stores"
     sources = [path.read_text() for path in stores.glob("*/*.py")]
     names = {name for text in sources for name in re.findall(r'environ(?:ment)?(?:\.get\(|\[)f?"([A-Z_]+)', text)}
     names |= set(re.findall(r'^    "([A-Z_]+)",$', (stores / "programs.py").read_text(), re.MULTILINE))

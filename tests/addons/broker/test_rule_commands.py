@@ -233,11 +233,11 @@ def _state(tmp_path: Path) -> dict[str, str]:
 
 _NOTE = """
 import sys
-from factorywager.addons.broker import uses
-uses._LONGEST = 2000
-noted = uses.Uses("/p", {"HOME": sys.argv[1], "XDG_STATE_HOME": sys.argv[1] + "/state"})
+from factorywager.addons.broker import usage_log
+usage_log._MAX_LOG_BYTES = 2000
+noted = usage_log.RuleUsageLog("/p", {"HOME": sys.argv[1], "XDG_STATE_HOME": sys.argv[1] + "/state"})
 for number in range(60):
-    noted.note("used", "A", f"{number % 3}.test")
+    noted.record("used", "A", f"{number % 3}.test")
 """
 
 

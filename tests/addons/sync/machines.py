@@ -36,8 +36,8 @@ _PATIENCE = 240.0  # seconds; a cluster may have no leader for a while
 
 # every method after which something has changed on a disk or in a store
 _STEPS = {
-    JournalWriter: ("ensure", "begin", "reach"),
-    SyncBase: ("move", "write", "mend"),
+    JournalWriter: ("ensure_vault", "begin", "reach"),
+    SyncBase: ("set_place", "write", "write_many"),
     SyncHistory: ("begin",),
     SyncSide: ("own", "change", "change_many", "set_mark"),
 }

@@ -49,7 +49,7 @@ class Child:
         self.process: Process | None = None
 
     def start(self, code: str) -> None:
-        without = "" if self.hidden else "arena._secret_mapping = lambda size: None\n"
+        without = "" if self.hidden else "arena._map_secret_memory = lambda size: None\n"
         self.process = start_python(_PROLOGUE + without + textwrap.dedent(code), self._env)
 
     def reach(self, step: str) -> list[str]:

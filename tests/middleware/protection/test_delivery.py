@@ -317,7 +317,7 @@ def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> Non
 def test_ui_hides_a_protected_value_without_a_key_press(command: CommandLine) -> None:
     store_protected("com.factorywager.cli", "stripe-key", STRIPE)
     program = (
-        "import runpy, factorywager.addons.ui.value as v; v.SECONDS = 0; "
+        "import runpy, factorywager.addons.ui.value as v; v.REVEAL_SECONDS = 0; "
         "runpy.run_module('factorywager', None, '__main__')"
     )
     terminal = start(command, "-c", program, "ui", TERM="xterm")

@@ -27,10 +27,10 @@ from factorywager.errors import FactoryWagerError
 from factorywager.middleware.protection.prompter import UserPrompter
 from factorywager.system.files.lock import FileLock
 
-def note_waiting(lock, obtain=FileLock.obtain):
+def note_waiting(lock, obtain=FileLock.try_acquire):
     return obtain(lock) or bool(open("waiting", "w").close())
 
-FileLock.obtain, label = note_waiting, f"<{os.getpid()}>"
+FileLock.try_acquire, label = note_waiting, f"<{os.getpid()}>"
 try:
     if sys.argv[1] == "passphrase":
         with UserPrompter(label) as person:

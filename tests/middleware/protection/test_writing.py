@@ -321,7 +321,7 @@ def test_an_interrupted_rotation_is_resumed_after_one_prompt(shop: Shop, monkeyp
     assert shop.find_exposed(shop.reveal()) == []
 
 
-@pytest.mark.parametrize("step", ["store_values", "write_beside"])
+@pytest.mark.parametrize("step", ["store_values", "write_side_files"])
 def test_an_interrupted_import_is_resumed_after_one_prompt(
     shop: Shop, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:

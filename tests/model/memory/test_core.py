@@ -35,7 +35,7 @@ _REPORT = f"""
 import gc, sys, zlib
 holes = [bytes(n % 301) for n in range(60000)][::3]  # as in a program that has run for a while
 from factorywager.stores.secret_service import session
-from factorywager.stores.secret_service import link
+from factorywager.stores.secret_service import connection
 from factorywager.stores.vault import access
 def number(what, value):
     print(what, value & 0x3fffffff, value % {_MODULUS}, flush=True)
@@ -45,19 +45,19 @@ class Handshake(session.Handshake):
     def __init__(self):
         super().__init__()
         number("EXPONENT", self._exponent)
-link.Handshake = Handshake
-def derived(public, exponent, real=session._derived):
+connection.Handshake = Handshake
+def derived(public, exponent, real=session._derive_key):
     number("SHARED", pow(public, exponent, session._PRIME))
     return real(public, exponent)
-session._derived = derived
-def connect(home, in_force, master, deadline, real=access.connect):
+session._derive_key = derived
+def connect(home, in_force, master, deadline, real=access.open_database):
     key("MASTER", master.view)
     return real(home, in_force, master, deadline)
-access.connect = connect
+access.open_database = connect
 from factorywager.blocking import secrets
 with secrets.lease({SERVICE!r}, "needle") as view:
     for each in gc.get_objects():
-        if type(each).__name__ in ("SessionKey", "Sealer"):
+        if type(each).__name__ in ("SessionKey", "ValueCipher"):
             key("KEY", each._key.view)
     print("LEASED", flush=True)
     sys.stdin.readline()

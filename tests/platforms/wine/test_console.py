@@ -98,7 +98,7 @@ def test_colours_are_enabled_and_the_mode_is_restored(wine: Wine, tmp_path: Path
 
 
 def test_a_legacy_console_gets_no_escape_sequences(wine: Wine, tmp_path: Path) -> None:
-    text, _, after = spy(wine, tmp_path, f"output.use_colours('always'){COLOURED}", legacy=True)
+    text, _, after = spy(wine, tmp_path, f"output.set_color_mode('always'){COLOURED}", legacy=True)
     assert text == "NAME\nx\nerror: bad\n\r\r1 of 20\r       \r2\r \r"
     assert after == 3
 

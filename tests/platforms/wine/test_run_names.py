@@ -59,7 +59,7 @@ def test_helper_programs_inherit_the_case(project: WindowsProject) -> None:
         "from factorywager.flow import Deadline\n"
         "from factorywager.flow.blocking import run\n"
         "from factorywager.system.programs import ProjectCommandRunner\n"
-        "print(run(ProjectCommandRunner(os.getcwd(), os.environ, lambda: True).printed(sys.argv[1:], "
+        "print(run(ProjectCommandRunner(os.getcwd(), os.environ, lambda: True).read_output(sys.argv[1:], "
         "Deadline(90))).decode())"
     )
     assert json.loads(project.drive(code, *project.script(SHOW), TF_VAR_region="eu")) == {"TF_VAR_region": "eu"}

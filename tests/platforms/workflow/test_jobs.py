@@ -45,7 +45,7 @@ NOT_RUN = {
         "Install the test packages": _AS_ON_MACOS,
         "Download the wheels": _AS_ON_MACOS,
         "Install the command": _AS_ON_MACOS,
-        "Install python-keyring, which tests/stores/credential_manager compares with": "Wine's Python has it already, and no pip",
+        "Install python-keyring, which the tests compare with": "Wine's Python has it already, and no pip",
         "Try the demo": "needs PowerShell for Windows; tests/docs/start/test_readme.py types its commands into cmd.exe",
     },
 }

@@ -59,7 +59,7 @@ def test_nothing_is_composed_after_the_size_limit(monkeypatch: pytest.MonkeyPatc
     with counted(found):
         outcomes = shop.outcomes()
     assert {type(outcomes[f"F{n}"].error) for n in range(50)} == {TooLongError}
-    assert found[0][str(Path("project/manifest/composing.py:composed"))] == 7
+    assert found[0][str(Path("project/manifest/composing.py:compose_value"))] == 7
 
 
 def test_unused_variables_are_found_in_linear_time(tmp_path: Path) -> None:

@@ -122,8 +122,8 @@ STEPS = {
     "signaled": lambda daemon: daemon.tell("ItemChanged", P),
     "deleted": lambda daemon: daemon.tell("ItemDeleted", P),
     "missed": lambda daemon: daemon.paths.forget(A),
-    "identified": lambda daemon: daemon.paths.identify([P], [A], daemon.paths.now),
-    "doubled": lambda daemon: daemon.paths.identify([Q], [A], daemon.paths.now),
+    "identified": lambda daemon: daemon.paths.identify([P], [A], daemon.paths.position),
+    "doubled": lambda daemon: daemon.paths.identify([Q], [A], daemon.paths.position),
     "flooded": lambda daemon: [daemon.tell("ItemCreated", f"{Q}{number}") for number in range(17)],
 }
 ROUTES = {"unknown": [], "known": ["found"], "unidentified": ["signaled"]}

@@ -46,7 +46,7 @@ def machine(team: TeamStore, tmp_path: Path) -> Machine:
 def count(monkeypatch: pytest.MonkeyPatch) -> Count:
     """Counts the steps of an action that take longer in a larger file."""
     calls: Counter[str] = Counter()
-    for owner, name in ((storage, "read"), (storage, "replace"), (OpenTeam, "damage")):
+    for owner, name in ((storage, "read"), (storage, "replace"), (OpenTeam, "list_damage")):
         real = getattr(owner, name)
         monkeypatch.setattr(owner, name, lambda *args, name=name, real=real: calls.update([name]) or real(*args))
 
@@ -64,7 +64,7 @@ def _make_values(size: int, text: str) -> dict[str, str]:
 
 def _assert_constant(steps: Counter[str], writes: int) -> None:
     assert steps["replace"] == writes
-    assert steps["read"] + steps["damage"] < 20, steps
+    assert steps["read"] + steps["list_damage"] < 20, steps
 
 
 @pytest.mark.long
@@ -141,7 +141,7 @@ def test_a_killed_sync_is_finished_by_the_next(machine: Machine, team: TeamStore
 def test_missing_secrets_cause_one_search_for_damage(team: TeamStore, count: Count, tmp_path: Path) -> None:
     fill(team, {"k0": "1", "other": "2"})
     names, operations = list(_make_values(30, "")), Operations(team)
-    assert count(lambda: run(operations.get_many(SERVICE, names)))["damage"] == 1
+    assert count(lambda: run(operations.get_many(SERVICE, names)))["list_damage"] == 1
     file = tmp_path / "factorywager.team"
     file.write_text(file.read_text().replace('"other"', '"moved"'))
     with pytest.raises(CorruptError):

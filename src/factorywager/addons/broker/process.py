@@ -46,7 +46,7 @@ class BrokerConnectionInfo(NamedTuple):
     replaced: list[str]
 
     def __repr__(self) -> str:
-        return f"BrokerAnswer({self.file})"
+        return f"BrokerConnectionInfo({self.file})"
 
 
 class BrokerProcess:

@@ -172,7 +172,7 @@ class DotenvLayout:
 
     def reload(self) -> None:
         """Read the dotenv files again when they are next needed."""
-        for name in ("imported", "files", "_homes", "_files_by_name"):
+        for name in ("imported", "files", "_primary_files", "_files_by_name"):
             vars(self).pop(name, None)
 
     def select_modes(self, profiles: Sequence[str]) -> DotenvLayout:

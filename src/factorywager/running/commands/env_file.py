@@ -224,7 +224,7 @@ class _Snapshot(NamedTuple):
     paths: Sequence[str]
 
     def __repr__(self) -> str:
-        return f"_Served({len(self.text)} characters)"
+        return f"_Snapshot({len(self.text)} characters)"
 
 
 def _take_snapshot(session: Session, options: Options) -> _Snapshot:

@@ -58,7 +58,7 @@ class SecretsSnapshot(NamedTuple):
     protected: Sequence[str] = ()
 
     def __repr__(self) -> str:
-        return f"SecretsNow({len(self.stored)} secrets)"
+        return f"SecretsSnapshot({len(self.stored)} secrets)"
 
     def is_stored(self, name: str) -> bool:
         """
