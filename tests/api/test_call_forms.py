@@ -111,7 +111,7 @@ def test_a_bound_service_serves_every_verb(make: Callable[..., Any]) -> None:
     assert run(facade.get_many("com.example.another")) == {"z": "26"}
 
 
-def test_users_see_what_they_call() -> None:
+def test_methods_have_their_public_names() -> None:
     kinds = ((Secrets, False), (AsyncSecrets, True), (blocking.HybridConfig, False), (aio.SecretsManager, True))
     for kind, awaited in kinds:
         for name in ("get", "set", "get_many", "resolve", "safe_get"):
@@ -163,7 +163,7 @@ def test_a_secret_has_a_json_schema() -> None:
 
 @pytest.mark.parametrize("kind", [blocking.HybridConfig, aio.HybridConfig, blocking.SecretsManager, aio.SecretsManager])
 @pytest.mark.parametrize("given", [5, "com.example.tool", b"x", MemoryStore()])
-def test_what_is_no_facade_is_refused(kind: Any, given: object) -> None:
+def test_helper_classes_reject_an_argument_that_is_not_a_facade(kind: Any, given: object) -> None:
     with pytest.raises(ArgumentTypeError, match="Expected 'secrets' to be"):
         kind(given)
 
@@ -230,7 +230,7 @@ async def _url(config: aio.HybridConfig) -> str:
         return ""
 
 
-def test_what_is_reported_by_name_is_an_enumeration_of_texts() -> None:
+def test_change_kinds_and_outcomes_are_string_enums() -> None:
     events: list[Event] = []
     secrets = Secrets(MemoryStore(), service=SERVICE, interactive=False, observers=[events.append])
     with closing(secrets.watch()) as changes:

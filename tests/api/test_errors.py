@@ -66,7 +66,7 @@ def test_leaves_survive_pickling_and_copying(kind: type[FactoryWagerError]) -> N
         )
 
 
-def test_a_queue_s_caller_reads_everything() -> None:
+def test_an_error_rebuilt_from_its_args_keeps_the_whole_message() -> None:
     """Celery takes an error's class and arguments to the caller, and nothing else."""
     error = NotFoundError("there is no such entry", hint="look elsewhere")
     error.store, error.service, error.name = "vault", "com.example", "token"  # as the chain adds them later
@@ -83,11 +83,11 @@ def test_a_queue_s_caller_reads_everything() -> None:
         ({"native": 0}, "it broke (code: 0)"),
     ],
 )
-def test_the_text_says_where(where: dict[str, object], text: str) -> None:
+def test_the_message_names_the_store_and_the_entry(where: dict[str, object], text: str) -> None:
     assert str(PlatformError("it broke", **where)) == text
 
 
-def test_python_s_own_kinds() -> None:
+def test_errors_subclass_the_matching_builtin_exceptions() -> None:
     assert issubclass(ArgumentTypeError, TypeError)
     assert issubclass(ArgumentValueError, ValueError)
     assert issubclass(errors.DeadlineError, TimeoutError)

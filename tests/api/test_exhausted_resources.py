@@ -69,7 +69,7 @@ def test_a_first_call_in_a_finalizer_says_that_python_is_ending(verb: str, tmp_p
     assert "Python is shutting down" in said
 
 
-def test_a_second_interpreter_says_how_it_can_be_the_first(tmp_path: Path) -> None:
+def test_a_subinterpreter_gets_a_hint_about_mod_wsgi(tmp_path: Path) -> None:
     """As mod_wsgi begins one for each application: the packages of the stores can be used in one of them."""
     said = _run(
         """
@@ -139,7 +139,7 @@ _KEPT = {
 
 @pytest.mark.parametrize("kept", _KEPT)
 @pytest.mark.parametrize("store", ["vault", "secret-service"])
-def test_what_lives_until_the_end_is_silent(
+def test_a_store_alive_at_exit_prints_no_errors(
     store: str, kept: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
     """A module of Python's own, which is cleared later than ours, holds it: as frameworks do with what they reload."""

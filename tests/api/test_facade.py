@@ -66,7 +66,7 @@ def test_both_facades_have_the_same_verbs_with_the_same_signatures(verb: str) ->
 
 
 @pytest.mark.parametrize("kind", ["SecretsManager", "HybridConfig"])
-def test_the_guide_s_classes_are_the_same_in_both(kind: str) -> None:
+def test_helper_classes_have_the_same_signatures_in_both_facades(kind: str) -> None:
     ours, theirs = getattr(aio, kind), getattr(blocking, kind)
     public = {name for name in dir(ours) if not name.startswith("_")} - {"aclose"}
     assert public == {name for name in dir(theirs) if not name.startswith("_")} - {"close"}
@@ -196,7 +196,7 @@ def test_a_timeout_must_be_above_zero(timeout: float) -> None:
         (None, {"SSH_TTY": "/dev/ttys001"}, False),
     ],
 )
-def test_who_may_be_prompted(
+def test_prompting_depends_on_the_argument_and_the_environment(
     interactive: bool | None, environment: dict[str, str], expected: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name, value in environment.items():
@@ -294,7 +294,7 @@ def test_a_facade_in_another_process_has_the_same_settings(kind: Any) -> None:
         pickle.dumps(kind(MemoryStore()))
 
 
-def test_the_guide_s_classes_go_along() -> None:
+def test_hybrid_config_can_be_pickled() -> None:
     config = pickle.loads(pickle.dumps(HybridConfig(Secrets("memory", service="com.example.pickled"))))
     assert config.resolve("token", default="none") == "none"
 

@@ -109,7 +109,7 @@ def test_if_one_fails_the_next_one_makes_it() -> None:
     assert ("memory", Ref(SERVICE, "key")) not in making._creation_locks
 
 
-def test_what_asks_for_itself_does_not_wait() -> None:
+def test_a_nested_call_for_the_same_name_does_not_deadlock() -> None:
     """As one vault does whose value comes from another one."""
     one, other = Secrets(Slow(), service=SERVICE), Secrets(Slow(), service=SERVICE)
     assert one.get_or_create("key", lambda: other.get_or_create("key", lambda: "made")) == "made"
@@ -121,7 +121,7 @@ def test_what_asks_for_itself_does_not_wait() -> None:
     assert asyncio.run(main()) == "made"
 
 
-def test_a_task_s_turn_does_not_stop_its_own_thread() -> None:
+def test_a_blocking_call_inside_an_async_factory_does_not_deadlock() -> None:
     store = Slow()
 
     async def making() -> str:
@@ -134,7 +134,7 @@ def test_a_task_s_turn_does_not_stop_its_own_thread() -> None:
     assert asyncio.run(main()) == ["blocking"] * 2
 
 
-def test_nobody_waits_for_ever(facade: str, open_secrets: Callable[..., kit.Caller]) -> None:
+def test_waiting_for_another_creator_times_out(facade: str, open_secrets: Callable[..., kit.Caller]) -> None:
     store, entered, go_on = Slow(), threading.Event(), threading.Event()
 
     def make() -> str:

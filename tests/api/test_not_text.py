@@ -82,7 +82,7 @@ def test_a_store_of_text_refuses_bytes_before_anything_is_written(verb: str) -> 
         assert secrets.list() == []
 
 
-def test_several_is_a_dict_of_what_can_be_read() -> None:
+def test_partial_values_is_a_dict_of_the_readable_entries() -> None:
     several: PartialValues[str] = PartialValues({"a": "1"}, {"b": CorruptError("damaged", name="b")})
     assert several == {"a": "1"}
     assert list(several) == ["a"]
@@ -99,7 +99,7 @@ def test_several_is_a_dict_of_what_can_be_read() -> None:
         several["c"]
 
 
-def test_several_takes_an_unreadable_entry_for_absent_in_no_way() -> None:
+def test_partial_values_never_treats_an_unreadable_entry_as_missing() -> None:
     for several in (made := PartialValues({"a": "1"}, {"b": CorruptError("damaged", name="b")}), made.copy()):
         assert "b" in several
         for ask in (several.get, several.pop, several.setdefault):
@@ -165,7 +165,7 @@ def test_an_expired_value_warns_at_the_line_that_reads_it() -> None:
     assert [(each.filename, each.lineno) for each in caught] == [(__file__, line)]
 
 
-def test_absent_is_still_absent(secrets: Secrets) -> None:
+def test_a_missing_entry_still_raises_not_found(secrets: Secrets) -> None:
     with pytest.raises(NotFoundError):
         blocking.HybridConfig(secrets, service=SERVICE).resolve("nowhere-at-all")
 

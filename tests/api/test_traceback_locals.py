@@ -83,7 +83,7 @@ def test_no_frame_shows_the_value(verb: str) -> None:
 
 
 @pytest.mark.parametrize("verb", _calls(None))
-def test_nor_in_asyncio(verb: str) -> None:
+def test_no_frame_shows_the_value_in_asyncio(verb: str) -> None:
     facade = AsyncSecrets(Failing(), service=SERVICE, interactive=False)
 
     async def main() -> None:
@@ -92,14 +92,14 @@ def test_nor_in_asyncio(verb: str) -> None:
     assert _shown(_error(lambda: asyncio.run(main()))) == []
 
 
-def test_nor_what_a_function_has_made_and_is_refused() -> None:
+def test_no_frame_shows_a_rejected_value_of_get_or_create() -> None:
     facade = Secrets(MemoryStore(), interactive=False)
     assert _shown(_error(lambda: facade.get_or_create(SERVICE, "n", lambda: VALUE + "\0"))) == []
     failing = Secrets(Failing(), interactive=False)
     assert _shown(_error(lambda: failing.get_or_create(SERVICE, "n", lambda: VALUE))) == []
 
 
-def test_nor_in_the_guides_classes() -> None:
+def test_no_frame_of_a_helper_class_shows_the_value() -> None:
     facade = Secrets(Failing(), service=SERVICE, interactive=False)
     assert _shown(_error(lambda: SecretsManager(facade).store_securely("n", VALUE))) == []
     assert _shown(_error(lambda: SecretsManager(facade).store_securely("", VALUE))) == []
@@ -126,14 +126,14 @@ def unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("unreachable")
-def test_nor_the_token_of_a_server() -> None:
+def test_no_frame_shows_a_server_token() -> None:
     error = _error(lambda: Secrets("openbao", service=SERVICE, interactive=False).get("n"))
     assert isinstance(error, UnavailableError)
     assert _shown(error) == []
 
 
 @pytest.mark.usefixtures("unreachable")
-def test_nor_in_asyncio_the_token_of_a_server() -> None:
+def test_no_frame_shows_a_server_token_in_asyncio() -> None:
     async def main() -> None:
         await AsyncSecrets("openbao", service=SERVICE, interactive=False).get("n")
 
@@ -142,7 +142,7 @@ def test_nor_in_asyncio_the_token_of_a_server() -> None:
     assert _shown(error) == []
 
 
-def test_no_error_keeps_one_that_has_the_value() -> None:
+def test_a_decode_error_with_the_value_is_not_chained() -> None:
     """A `UnicodeDecodeError` has all the bytes."""
     facade = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     facade.set("n", Secret(VALUE.encode() + b"\xff"))
@@ -153,13 +153,11 @@ def test_no_error_keeps_one_that_has_the_value() -> None:
 
 @pytest.mark.usefixtures("unreachable")
 @pytest.mark.parametrize("password", [VALUE, VALUE + "\0"])
-def test_nor_what_python_keyring_s_callers_store(password: str) -> None:
+def test_no_frame_shows_a_value_stored_through_python_keyring(password: str) -> None:
     assert _shown(_error(lambda: Keyring().set_password(SERVICE, "alice", password))) == []
 
 
-def test_nor_the_url_of_a_database_that_django_does_not_understand(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_no_frame_shows_a_database_url_that_django_rejects(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))
     Secrets().set(SERVICE, "url", f"postgres://app:{VALUE}@host:port/db")
@@ -180,7 +178,7 @@ def test_no_error_is_shown_that_quotes_a_file() -> None:
     assert VALUE not in "".join(traceback.format_exception(error))
 
 
-def test_what_the_program_was_handling_is_shown() -> None:
+def test_the_callers_own_exception_stays_in_the_traceback() -> None:
     def caller() -> None:
         try:
             raise KeyError("the program's own")
@@ -190,7 +188,7 @@ def test_what_the_program_was_handling_is_shown() -> None:
     assert "the program's own" in "".join(traceback.format_exception(_error(caller)))
 
 
-def test_nor_an_error_that_was_kept_for_later() -> None:
+def test_a_deferred_error_of_get_many_does_not_show_the_value() -> None:
     facade = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     facade.set("n", Secret(VALUE.encode() + b"\xff"))
     with pytest.warns(UnreadableWarning):

@@ -99,7 +99,7 @@ def test_a_value_never_goes_into_a_file_that_got_a_standard_descriptor(closed: s
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows has %LOCALAPPDATA%")
 @pytest.mark.parametrize("home", [None, "", "relative/home"])
-def test_no_usable_home_is_that_of_the_system_s_list(home: str | None, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unusable_home_falls_back_to_the_passwd_entry(home: str | None, monkeypatch: pytest.MonkeyPatch) -> None:
     import pwd
 
     for name in ("FACTORYWAGER_HOME", "XDG_DATA_HOME", "HOME"):
@@ -173,7 +173,7 @@ def test_what_is_no_length_of_time_is_refused_by_name(name: str) -> None:
             Secrets("memory", **{name: given})  # type: ignore[arg-type]
 
 
-def test_a_lock_waits_however_long_it_may() -> None:
+def test_an_infinite_deadline_is_a_valid_lock_timeout() -> None:
     lock = threading.Lock()
     remaining = Deadline(float("inf")).remaining()
     assert lock.acquire(timeout=-1 if remaining is None else remaining)
@@ -216,7 +216,7 @@ def test_eventlet_removes_poll(
         ("com.acme.api", "tier-api-token", "TIER_API_TOKEN"),
     ],
 )
-def test_the_guide_s_variables_are_the_guide_s_service_s(
+def test_hybrid_config_chooses_the_variable_by_service(
     service: str, name: str, variable: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for each in ("DATABASE_HOST", "DB_HOST", "DATABASE_NAME", "DB_DATABASE", "JWT_SECRET", "JWT_SIGNING_KEY"):
@@ -225,7 +225,7 @@ def test_the_guide_s_variables_are_the_guide_s_service_s(
     assert HybridConfig(Secrets(MemoryStore()), service=service).resolve(name) == "the right one"
 
 
-def test_a_hint_can_be_typed() -> None:
+def test_names_in_hints_are_quoted_for_the_shell() -> None:
     assert format_ref_arguments(Ref("com.example", "-auth")) == "--service com.example -- -auth"
     assert format_ref_arguments(Ref("my app", "a b")) == "--service 'my app' 'a b'"
     with pytest.raises(NotFoundError) as caught:
@@ -260,7 +260,7 @@ def test_what_is_stored_is_named_also_when_a_deletion_fails() -> None:
     assert caught.value.name == "gone"
 
 
-def test_a_file_system_without_locks_is_not_another_process() -> None:
+def test_missing_lock_support_is_not_blamed_on_another_process() -> None:
     import errno
 
     busy = type("BusyError", (Exception,), {})()

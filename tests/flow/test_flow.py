@@ -37,7 +37,7 @@ def test_a_flow_is_sent_results_and_returns_its_value(run) -> None:
     assert run(flow()) == 42
 
 
-def test_a_call_that_nothing_bounds_is_left_behind_at_the_deadline(run) -> None:
+def test_a_call_without_its_own_timeout_is_abandoned_at_the_deadline(run) -> None:
     release, ended = threading.Event(), threading.Event()
 
     def forever() -> None:
@@ -57,7 +57,7 @@ def test_a_call_that_nothing_bounds_is_left_behind_at_the_deadline(run) -> None:
     assert ended.wait(60)
 
 
-def test_what_such_a_call_raises_reaches_the_flow(run) -> None:
+def test_an_error_in_an_abandonable_call_reaches_the_flow(run) -> None:
     def flow() -> Flow[str]:
         with pytest.raises(ZeroDivisionError):
             yield Abandonable(lambda: 1 / 0, Deadline(None))
@@ -277,7 +277,7 @@ class _Counting:
 
 
 @pytest.mark.parametrize("given_up", [0, 100])
-def test_a_crowd_at_a_gate_does_not_try_all_at_once(given_up: int) -> None:
+def test_lock_waiters_are_woken_one_at_a_time(given_up: int) -> None:
     """Two thousand first reads of a vault made two million tries, and none was done within 30 s."""
     gate = Lock("the room")
     counting: Any = _Counting(gate._lock)
@@ -305,7 +305,7 @@ def test_a_crowd_at_a_gate_does_not_try_all_at_once(given_up: int) -> None:
     assert counting.tries <= 2 * 300 + 1
 
 
-def test_a_task_that_tries_in_vain_is_still_woken() -> None:
+def test_a_task_that_loses_the_race_for_a_lock_is_woken_again() -> None:
     """A newcomer takes the gate between another task's turn and its try; a thread returns it."""
     gate = Lock("the room")
     visits = []
@@ -332,7 +332,7 @@ def test_a_task_that_tries_in_vain_is_still_woken() -> None:
     assert visits == ["newcomer", "woken"]
 
 
-def test_nobody_waits_for_a_free_gate() -> None:
+def test_a_free_lock_is_acquired_without_waiting() -> None:
     """Whatever threads, loops, newcomers, cancellations and deadlines do: whoever has the time gets in."""
     gate, room = Lock("the room"), _Room()
     deadlines = [[random.choice([0, 0.001, 0.02, 30, 30]) for _ in range(200)] for _ in range(3)]
@@ -359,7 +359,7 @@ def test_nobody_waits_for_a_free_gate() -> None:
     assert gate._lock.acquire(blocking=False)
 
 
-def test_a_full_gate_gives_up_at_the_deadline(run) -> None:
+def test_waiting_for_a_held_lock_ends_at_the_deadline(run) -> None:
     gate = Lock("the room")
     holder = threading.Thread(target=lambda: blocking.run(_enter(gate)))
     holder.start()
@@ -387,7 +387,7 @@ def _enter(gate: Lock, deadline: Deadline | None = None) -> Flow[None]:
     yield gate.acquire(deadline or Deadline(1))
 
 
-def test_a_canceled_waiter_does_not_keep_the_gate() -> None:
+def test_a_canceled_waiter_does_not_keep_the_lock() -> None:
     gate, room = Lock("the room"), _Room()
 
     async def main() -> None:
@@ -404,7 +404,7 @@ def test_a_canceled_waiter_does_not_keep_the_gate() -> None:
     assert (room.visits, room.most) == (2, 1)
 
 
-def test_what_a_canceled_task_has_left_behind_ends_first() -> None:
+def test_cleanup_waits_for_the_abandoned_call_of_a_canceled_task() -> None:
     begun, answered, ended = threading.Event(), threading.Event(), list[bool]()
 
     def wait() -> Flow[None]:

@@ -31,7 +31,7 @@ def _terms(seconds: float = 10) -> Terms:
     return Terms(Deadline(seconds), False)
 
 
-def test_a_fork_waits_for_every_stretch_and_none_begins_meanwhile() -> None:
+def test_a_fork_waits_for_guarded_sections_and_blocks_new_ones() -> None:
     own = ForkGuard()
     inside, leave, forked, looked = (threading.Event() for _ in range(4))
     refused: list[bool] = []
@@ -66,7 +66,7 @@ def test_a_fork_waits_for_every_stretch_and_none_begins_meanwhile() -> None:
     assert refused == [False, False]
 
 
-def test_a_fork_within_its_own_thread_s_stretch_is_reported_in_the_child(tmp_path: Path) -> None:
+def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path) -> None:
     """A signal handler that forks in the middle of a call: the child must neither go on with it nor hang."""
     store = VaultStore(tmp_path)
     run(store.set(Ref("s", "n"), Secret("one"), _terms(), Options()))
@@ -154,7 +154,7 @@ def test_a_lock_held_by_a_thread_of_the_parent_is_free_in_the_child() -> None:
         held.acquire(Deadline(0.01)).perform()
 
 
-def test_a_thread_of_the_parent_is_inside_nothing_in_the_child() -> None:
+def test_the_reentrancy_guard_is_reset_in_the_child() -> None:
     """A new thread of the child may have its number, and would be refused."""
     inside = Inside("the store")
     inside.once().acquire()
@@ -186,7 +186,7 @@ def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path
     assert status_of(child) == 0
 
 
-def test_a_stretch_that_does_not_end_delays_a_fork_for_a_while_only(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stuck_guarded_section_delays_a_fork_for_a_limited_time(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.flow.fork_guard._FORK_TIMEOUT", 0.01)
     own = ForkGuard()
     inside, leave = threading.Event(), threading.Event()

@@ -132,7 +132,7 @@ def test_a_flow_that_is_dropped_closes_its_steps() -> None:
     assert count.closed == 1
 
 
-def test_steps_are_started_before_the_first_piece() -> None:
+def test_steps_are_started_before_the_first_slice() -> None:
     count = _Count(1)
 
     async def main() -> None:

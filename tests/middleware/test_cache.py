@@ -72,7 +72,7 @@ def test_a_wrong_call_fails_as_it_does_without_a_cache(secrets: Caller, store: W
 
 
 @pytest.mark.parametrize("seconds", [0, -1, float("nan")])
-def test_an_age_must_be_one(seconds: float) -> None:
+def test_an_invalid_max_age_is_rejected(seconds: float) -> None:
     with pytest.raises(ArgumentValueError):
         Secrets("memory", cache=seconds)
 
@@ -92,7 +92,7 @@ def test_the_first_bulk_read_fills_it_whole(secrets: Caller, store: Watched) -> 
     assert store.reads == reads + 1
 
 
-def test_first_readers_at_once_follow_the_store_once(secrets: Caller, store: Watched) -> None:
+def test_concurrent_first_reads_subscribe_once(secrets: Caller, store: Watched) -> None:
     def reader(facade):
         return (yield facade.get(SERVICE, "token"))
 
@@ -137,7 +137,7 @@ def test_a_store_that_is_closed_takes_its_values_along(secrets: Caller, store: W
     assert secrets.get(SERVICE, "token") is None
 
 
-def test_age_ends_a_value(secrets: Caller, store: Watched, clock: Clock) -> None:
+def test_a_value_expires_after_the_max_age(secrets: Caller, store: Watched, clock: Clock) -> None:
     secrets.get(SERVICE, "token")
     clock.now += 59.9
     secrets.get(SERVICE, "token")
@@ -150,7 +150,7 @@ def test_age_ends_a_value(secrets: Caller, store: Watched, clock: Clock) -> None
     assert store.reads == 2
 
 
-def test_age_ends_each_value_for_itself(secrets: Caller, store: Watched, clock: Clock) -> None:
+def test_each_value_expires_separately(secrets: Caller, store: Watched, clock: Clock) -> None:
     store.put("other", "two")
     secrets.get(SERVICE, "token")
     clock.now += 40
@@ -208,7 +208,7 @@ def test_a_value_as_large_as_the_cache(secrets: Caller, store: Watched) -> None:
     assert store.reads == 1
 
 
-def test_a_full_cache_begins_anew(secrets: Caller, store: Watched) -> None:
+def test_a_full_cache_still_returns_the_right_values(secrets: Caller, store: Watched) -> None:
     half = module._ARENA_BYTES // 2 + 1
     for name, letter in (("first", "a"), ("second", "b"), ("first", "a")):
         store.put(name, letter * half)

@@ -185,7 +185,7 @@ class Following(MemoryStore):
         return self.by_hand
 
 
-def test_reads_that_disagree_are_not_kept() -> None:
+def test_concurrent_reads_that_disagree_are_not_cached() -> None:
     """The store's signal is late: of two reads at the same time nobody knows which saw the newer value."""
     stamps = ByHand()
     store, cache, ref = Following(stamps), Cache(60), Ref(SERVICE, "token")
@@ -202,7 +202,7 @@ def test_reads_that_disagree_are_not_kept() -> None:
     cache.close()
 
 
-def test_a_read_that_a_change_overtook_keeps_earlier_ones_out() -> None:
+def test_reads_that_overlap_an_invalidated_read_are_not_cached() -> None:
     """Its caller has the newer value; one that began before it ended may still bring the older."""
     stamps = ByHand()
     store, cache, ref = Following(stamps), Cache(60), Ref(SERVICE, "token")

@@ -34,7 +34,7 @@ def _put(where: Arena, value: bytes) -> slice | None:
 # --- the arena ------------------------------------------------------------------------------------------
 
 
-def test_what_is_put_is_read(make) -> None:
+def test_values_round_trip(make) -> None:
     where = make(4096)
     texts = ["", "one", "é密🔒", "x" * 1000, "\x01\n"]
     places = [_put(where, text.encode()) for text in texts]
@@ -66,7 +66,7 @@ def test_what_is_wiped_or_cleared_is_zero(make) -> None:
 
 @pytest.mark.long
 @needs_linux
-def test_nobody_finds_a_value_in_hidden_pages_and_one_in_locked_ones(make) -> None:
+def test_a_memory_scan_finds_a_value_only_if_pages_are_not_hidden(make) -> None:
     where = make(1 << 20)
     needle = random.randbytes(24)
     before = len(occurrences(os.getpid(), needle))  # the variable itself, wherever Python keeps it
@@ -76,7 +76,7 @@ def test_nobody_finds_a_value_in_hidden_pages_and_one_in_locked_ones(make) -> No
 
 
 @pytest.mark.long
-def test_a_forked_child_sees_nothing_and_takes_nothing_away(make) -> None:
+def test_a_forked_child_cannot_read_or_wipe_the_parents_values(make) -> None:
     where = make(1 << 20)
     place = _put(where, b"needle")
     child = os.fork()

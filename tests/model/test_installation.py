@@ -59,7 +59,7 @@ PIP = f"run: {shlex.quote(sys.executable)} -m pip install"
         ("uv-receipt.toml", "run: uv tool install --force"),
     ],
 )
-def test_the_command_is_that_of_whom_the_environment_belongs_to(place: Path, owner: str | None, install: str) -> None:
+def test_the_hint_names_the_installer_that_owns_the_environment(place: Path, owner: str | None, install: str) -> None:
     if owner is not None:
         (place.parent / owner).touch()
     clone = place.parent / "the clone"
@@ -131,7 +131,7 @@ def test_a_python_of_the_system_is_left_alone(place: Path, monkeypatch: pytest.M
     )
 
 
-def test_no_text_names_the_package_alone() -> None:
+def test_no_hint_installs_the_package_without_its_source() -> None:
     source = Path(installation.__file__).parents[1]
     for path in source.rglob("*.py"):
         text = path.read_text()
@@ -139,7 +139,7 @@ def test_no_text_names_the_package_alone() -> None:
         assert "install factorywager`" not in text, path
 
 
-def test_a_program_that_others_start_is_installed_from_the_same_source(place: Path) -> None:
+def test_the_global_install_hint_uses_the_same_source(place: Path) -> None:
     assert installation.format_global_install_hint() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
     path = shlex.quote(f"{place.parent}[cli]")

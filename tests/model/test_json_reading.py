@@ -22,12 +22,12 @@ _DOCUMENTS = st.recursive(
 @pytest.mark.long
 @given(_DOCUMENTS)
 @example([float("inf"), float("-inf")])  # TOML has them, so a project's file may
-def test_a_document_is_read_as_it_was_written(document: Any) -> None:
+def test_valid_json_round_trips(document: Any) -> None:
     assert read(json.dumps(document)) == document
 
 
 @pytest.mark.parametrize("scanner", [True, False])
-def test_what_is_not_a_document_is_an_error(scanner: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invalid_json_is_an_error(scanner: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if not scanner:
         monkeypatch.setitem(sys.modules, "_json", None)
     assert read('{"a": [1, 2.5, null]}') == {"a": [1, 2.5, None]}

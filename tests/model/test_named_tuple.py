@@ -83,7 +83,7 @@ def _agree(act: Callable[[Any], Any]) -> None:
         lambda kind: inspect.signature(kind).parameters.keys(),
     ],
 )
-def test_it_is_as_the_standard_librarys(act: Callable[[Any], Any]) -> None:
+def test_it_behaves_like_typing_namedtuple(act: Callable[[Any], Any]) -> None:
     _agree(act)
 
 
@@ -110,7 +110,7 @@ def test_there_is_no_limit_for_fields() -> None:
     assert list(inspect.signature(Long).parameters) == list("abcdefghijkl")
 
 
-def test_a_field_that_is_not_one_cannot_be_replaced() -> None:
+def test_replace_rejects_an_unknown_field() -> None:
     with pytest.raises(TypeError, match="z"):  # a ValueError before Python 3.13
         Ours(1)._replace(z=3)  # type: ignore[call-arg]
 

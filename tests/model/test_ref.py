@@ -27,7 +27,7 @@ from factorywager.stores.conjur.names import encode_variable_id
         ("s", "\ud800", ArgumentValueError, NOT_UTF8),
     ],
 )
-def test_what_cannot_name_an_entry(service: str, name: str, kind: type[ArgumentError], message: str) -> None:
+def test_invalid_names_are_rejected(service: str, name: str, kind: type[ArgumentError], message: str) -> None:
     for read in (lambda: Ref.of(service, name), lambda: read_ref("get", service, name)):
         with pytest.raises(kind) as caught:
             read()
@@ -36,7 +36,7 @@ def test_what_cannot_name_an_entry(service: str, name: str, kind: type[ArgumentE
 
 
 @given(st.text(st.characters()), st.text(st.characters()))
-def test_the_three_ways_to_ask_agree(service: str, name: str) -> None:
+def test_all_name_validators_agree(service: str, name: str) -> None:
     try:
         ref: Ref | None = Ref.of(service, name)
     except ArgumentError:

@@ -73,7 +73,7 @@ def _traceback_with_locals(secret: Secret) -> str:
         _traceback_with_locals,
     ],
 )
-def test_nothing_shows_it(show) -> None:
+def test_formatting_never_shows_the_value(show) -> None:
     shown = show(Secret(VALUE))
     assert VALUE not in shown
     assert "*****" in shown
@@ -143,7 +143,7 @@ def test_after_wipe_every_use_is_an_error() -> None:
     assert VALUE not in repr(secret)
 
 
-def test_what_is_no_text_is_corrupt_and_still_leased() -> None:
+def test_invalid_utf8_cannot_be_revealed_but_can_be_leased() -> None:
     secret = Secret(b"\xff\xfe")
     with pytest.raises(CorruptError) as caught:
         secret.reveal()
@@ -263,7 +263,7 @@ def test_a_buffer_is_neither_pickled_nor_copied() -> None:
             attempt(buffer)
 
 
-def test_narrow_zeroes_what_is_before_and_behind() -> None:
+def test_narrow_zeroes_the_bytes_outside_the_range() -> None:
     buffer = LockedBuffer(8)
     whole = buffer.view[:]
     buffer.view[:] = b"12345678"

@@ -54,7 +54,7 @@ _TEXTS = st.one_of(st.none(), st.just(""), st.from_regex(r"[a-z-]{1,9}", fullmat
 
 @pytest.mark.long
 @given(st.dictionaries(st.sampled_from(ORIGINS[:-1]), _TEXTS))
-def test_the_strongest_layer_with_a_text_wins(texts: dict[Origin, str | None]) -> None:
+def test_the_first_nonempty_layer_wins(texts: dict[Origin, str | None]) -> None:
     layers = {
         origin: {STORE.variable if origin == "environment" else STORE.name: text} for origin, text in texts.items()
     }
@@ -161,7 +161,7 @@ def test_doctor_shows_where_each_value_comes_from_and_nothing_confidential() -> 
     assert "private" not in str(report.settings) + str(report.sections["settings"])
 
 
-def test_the_reference_page_is_the_table() -> None:
+def test_the_reference_page_lists_every_setting() -> None:
     page = (ROOT / "docs/reference/environment.md").read_text("utf-8")
     for setting in SETTINGS:
         default = "" if setting.default is None else f"; default `{setting.default}`"

@@ -144,7 +144,7 @@ class SlotMachine(RuleBasedStateMachine):
         self.held.clear()
 
 
-def test_a_buffer_that_a_signal_kept_from_beginning_ends_quietly() -> None:
+def test_an_uninitialized_buffer_is_finalized_without_an_error() -> None:
     """Ctrl-C during a large write printed an `AttributeError` that nobody could catch."""
     LockedBuffer.__new__(LockedBuffer).__del__()
 
@@ -190,7 +190,7 @@ def test_two_hundred_thousand_live_at_once_and_are_given_back() -> None:
 @pytest.mark.long
 @needs_linux
 @pytest.mark.parametrize("size", [3_000, 9_000])
-def test_a_hundred_thousand_longer_ones(size: int) -> None:
+def test_a_hundred_thousand_large_buffers_get_distinct_slots(size: int) -> None:
     """Not written to, so that this machine need not have the memory."""
     out = run_python(
         f"""
@@ -308,7 +308,7 @@ def test_a_slice_that_a_caller_kept_never_shows_a_later_secret(fresh: None, size
         lambda view: (memoryview(view),),
     ],
 )
-def test_a_slot_waits_for_what_is_kept_of_it(fresh: None, keep) -> None:
+def test_a_slot_is_not_reused_while_a_view_of_it_exists(fresh: None, keep) -> None:
     secret = Secret("needle")
     slot = _slot(secret._buffer)
     with secret.lease() as view:
@@ -484,7 +484,7 @@ def test_secrets_in_cycles_are_collected_in_the_middle_of_taking(fresh: None) ->
     _nothing_is_lost()
 
 
-def test_what_still_exists_at_exit_ends_in_silence() -> None:
+def test_secrets_alive_at_exit_print_no_errors() -> None:
     out = run_python(
         """
         import builtins, sys, threading

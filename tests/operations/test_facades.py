@@ -80,7 +80,7 @@ def test_every_method_of_the_facades_is_tried() -> None:
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_every_call_of_a_facade_passes_the_chain_once(facade: str, full: FullStore, call: str) -> None:
+def test_every_facade_call_passes_the_middleware_once(facade: str, full: FullStore, call: str) -> None:
     full.put("token")
     events: list[Event] = []
     secrets = kit.make_caller(facade, "Secrets", full, observers=[events.append])
@@ -92,7 +92,7 @@ def test_every_call_of_a_facade_passes_the_chain_once(facade: str, full: FullSto
 
 
 @pytest.mark.parametrize("kind", ["SecretsManager", "HybridConfig"])
-def test_every_call_of_the_guide_s_classes_passes_the_chain_once(
+def test_every_helper_class_call_passes_the_middleware_once(
     facade: str, full: FullStore, kind: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name in ("HOST", "PORT", "USER", "PASSWORD", "DATABASE"):
@@ -131,7 +131,7 @@ def test_a_whole_service_is_heard_of_with_the_names_that_were_read(full: FullSto
 # --- cached reads ---------------------------------------------------------------------------------------
 
 
-def test_cached_reads_pass_the_chain_with_their_names(facade: str, full: FullStore) -> None:
+def test_cached_reads_pass_the_middleware_with_their_names(facade: str, full: FullStore) -> None:
     for name in ("a", "b"):
         full.put(name)
     events: list[Event] = []
@@ -153,7 +153,7 @@ def test_cached_reads_pass_the_chain_with_their_names(facade: str, full: FullSto
     assert full.asked.count("get") + full.asked.count("get_many") == 2
 
 
-def test_a_link_can_refuse_what_the_cache_has(full: FullStore) -> None:
+def test_middleware_can_reject_a_cached_read(full: FullStore) -> None:
     full.put("token")
     secrets = Secrets(full, cache=60)
     allowed = True
@@ -171,7 +171,7 @@ def test_a_link_can_refuse_what_the_cache_has(full: FullStore) -> None:
             call()
 
 
-def test_a_link_without_single_reads_leaves_the_short_cut(full: FullStore) -> None:
+def test_middleware_that_skips_cached_reads_keeps_the_fast_path(full: FullStore) -> None:
     full.put("token")
     secrets = Secrets(full, cache=60)
     recorder = Recorder()
@@ -300,7 +300,7 @@ def test_what_is_restored_is_what_is_read_next(facade: str, tmp_path) -> None:
     assert all(event.service == SERVICE for event in events)
 
 
-def test_what_is_done_to_the_vault_itself_passes_the_chain(tmp_path) -> None:
+def test_vault_administration_passes_the_middleware(tmp_path) -> None:
     from factorywager.stores.vault.store import VaultStore
     from factorywager.stores.vault.wire import Mode
 

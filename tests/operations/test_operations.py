@@ -60,13 +60,13 @@ ACTS: dict[Verb, tuple[Callable[[Operations], Flow[Any]], str | None, tuple[str,
 }
 
 
-def test_there_is_an_act_for_every_verb() -> None:
+def test_the_test_cases_cover_every_verb() -> None:
     assert set(ACTS) == set(Verb.ALL)
     assert all(getattr(Verb, repr(verb).removeprefix("Verb.")) is verb for verb in Verb.ALL)
 
 
 @pytest.mark.parametrize("verb", Verb.ALL, ids=str)
-def test_every_verb_passes_every_link_once(full: FullStore, verb: Verb) -> None:
+def test_every_verb_passes_every_middleware_once(full: FullStore, verb: Verb) -> None:
     act, service, names = ACTS[verb]
     events: list[Event] = []
     links = [Recorder(), Recorder()]
@@ -80,7 +80,7 @@ def test_every_verb_passes_every_link_once(full: FullStore, verb: Verb) -> None:
 
 
 @pytest.mark.parametrize("verb", Verb.ALL, ids=str)
-def test_a_link_that_refuses_stops_the_act_before_the_store_is_asked(full: FullStore, verb: Verb) -> None:
+def test_middleware_can_reject_a_call_before_it_reaches_the_store(full: FullStore, verb: Verb) -> None:
     def refuse(operation, context, onward) -> Flow[Any]:
         yield from ()
         raise AccessDeniedError("not granted")
@@ -108,7 +108,7 @@ def test_a_refused_value_is_wiped(full: FullStore) -> None:
             value.reveal()
 
 
-def test_a_refusing_link_hides_a_choice_of_store_too() -> None:
+def test_a_rejected_call_does_not_select_a_store() -> None:
     """The choice asks the system's store whether it is there; a refused operation chooses nothing."""
     from factorywager.model.settings import Settings
     from factorywager.stores.registry import PROVIDERS
@@ -122,7 +122,7 @@ def test_a_refusing_link_hides_a_choice_of_store_too() -> None:
     assert choice.chosen is None
 
 
-def test_a_link_can_write_down_what_is_about_to_happen(full: FullStore) -> None:
+def test_middleware_can_record_a_call_before_it_runs(full: FullStore) -> None:
     order: list[str] = []
 
     def write_down(operation, context, onward) -> Flow[Any]:
@@ -168,7 +168,7 @@ AFTERWARDS = [_raises, _raises_whatever_happens, _returns_something_else, _swall
 
 
 @pytest.mark.parametrize("late", AFTERWARDS)
-def test_a_link_that_fails_afterwards_does_not_undo_a_success(full: FullStore, late) -> None:
+def test_a_late_middleware_error_does_not_undo_a_success(full: FullStore, late) -> None:
     operations = Operations(full, links=[link(late)])
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
@@ -182,7 +182,7 @@ def test_a_link_that_fails_afterwards_does_not_undo_a_success(full: FullStore, l
 
 
 @pytest.mark.parametrize("late", AFTERWARDS)
-def test_a_link_that_fails_afterwards_does_not_hide_the_store_s_error(full: FullStore, late) -> None:
+def test_a_late_middleware_error_does_not_hide_the_store_error(full: FullStore, late) -> None:
     full.failure = PlatformError("the disk is on fire")
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ObserverWarning)
@@ -191,7 +191,7 @@ def test_a_link_that_fails_afterwards_does_not_hide_the_store_s_error(full: Full
     assert caught.value is full.failure
 
 
-def test_a_link_that_passes_nothing_on_is_not_taken_for_a_success(full: FullStore) -> None:
+def test_middleware_that_does_not_call_next_is_not_a_success(full: FullStore) -> None:
     def forgets(operation, context, onward) -> Flow[Any]:
         yield from ()
 
@@ -241,7 +241,7 @@ def test_warnings_that_are_errors_do_not_change_the_outcome(full: FullStore, mon
 # --- time and cancellation ------------------------------------------------------------------------------
 
 
-def test_a_canceled_task_is_heard_as_canceled(full: FullStore) -> None:
+def test_observers_see_a_canceled_task_as_canceled(full: FullStore) -> None:
     events: list[Event] = []
     recorder = Recorder()
     secrets = AsyncSecrets(full, observers=[events.append])
@@ -287,7 +287,7 @@ def test_a_link_that_is_canceled_afterwards_is_canceled(full: FullStore) -> None
         blocking.run(Operations(full, links=[link(interrupted)]).set(TOKEN, _made()))
 
 
-def test_a_deadline_is_named_and_heard(facade: str) -> None:
+def test_a_timeout_names_the_entry_and_reaches_observers(facade: str) -> None:
     class Slow(MemoryStore):
         def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
             yield Work(lambda: None, terms.deadline)
@@ -332,7 +332,7 @@ def test_a_write_that_another_process_has_kept_from_beginning_was_not_made(tmp_p
     other.close()
 
 
-def test_any_other_failure_is_heard_as_failed(full: FullStore) -> None:
+def test_observers_see_any_other_error_as_failed(full: FullStore) -> None:
     def broken() -> Secret:
         raise ZeroDivisionError
 
@@ -386,7 +386,7 @@ def test_reserved_services_are_listed_only_when_asked_for(full: FullStore) -> No
     assert blocking.run(operations.get(Ref(reserved.SCAN, "key"))) is not None
 
 
-def test_bookkeeping_says_who_and_why(full: FullStore) -> None:
+def test_internal_calls_report_their_caller_and_purpose(full: FullStore) -> None:
     events: list[Event] = []
     operations = Operations(full, observers=[events.append], caller=Caller("factorywager", "scan"))
     blocking.run(operations.internally("fingerprints").exists(TOKEN))

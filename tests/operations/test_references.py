@@ -25,7 +25,7 @@ _NAME = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0
 
 
 @given(_NAME, _NAME)
-def test_a_reference_comes_back(service: str, name: str) -> None:
+def test_a_reference_round_trips(service: str, name: str) -> None:
     text = references.format_reference(Ref(service, name))
     assert text.isascii()
     assert references.is_reference(text)
@@ -35,7 +35,7 @@ def test_a_reference_comes_back(service: str, name: str) -> None:
 @pytest.mark.parametrize(
     "text", ["fw://", "fw://a", "fw://a/", "fw:///b", "fw://a/b/c", "fw://a/%ff", "fw://a/%00", "a/b"]
 )
-def test_what_is_none_is_refused_and_not_repeated(text: str) -> None:
+def test_an_invalid_reference_is_rejected_and_not_echoed(text: str) -> None:
     with pytest.raises(CorruptError) as caught:
         references.parse(text)
     assert text not in str(caught.value)
@@ -82,7 +82,7 @@ def _before(text: str) -> Ref | None:
 
 
 @given(st.text(st.one_of(st.sampled_from("/%3F2?#@aé\0"), st.characters(exclude_categories=("Cs",)))))
-def test_nothing_else_is_refused_that_was_not(text: str) -> None:
+def test_references_without_reserved_characters_parse_as_before(text: str) -> None:
     try:
         found: Ref | None = references.parse(f"fw://{text}").ref
     except CorruptError:
@@ -95,7 +95,7 @@ def test_nothing_else_is_refused_that_was_not(text: str) -> None:
 @given(
     _NAME, _NAME, st.none() | st.from_regex("[a-z0-9-]+", fullmatch=True), st.none() | st.integers(1, 10**17), st.data()
 )
-def test_all_that_a_reference_says_comes_back(
+def test_provider_field_and_version_round_trip(
     service: str, name: str, provider: str | None, version: int | None, data: st.DataObject
 ) -> None:
     steps = st.lists(st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0~/")), min_size=1)
@@ -112,7 +112,7 @@ def test_all_that_a_reference_says_comes_back(
         *("version=1&", "version=99999999999999999999", "field=/%00"),
     ],
 )
-def test_what_no_reference_says_is_refused(query: str) -> None:
+def test_an_invalid_query_is_rejected(query: str) -> None:
     with pytest.raises(CorruptError):
         references.parse(f"fw://a/b?{query}")
 
@@ -205,7 +205,7 @@ def test_a_variable_reaches_no_other_service(monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize("length", [1, 2, 50])
-def test_circles_end(length: int) -> None:
+def test_circular_references_do_not_hang(length: int) -> None:
     secrets = Secrets(MemoryStore(), service="com.example.refs")
     for number in range(length):
         secrets.set(f"n{number}", f"fw://com.example.refs/n{(number + 1) % length}")

@@ -80,7 +80,7 @@ def test_a_run_is_found_although_nobody_knows_where_the_home_was(own_environment
     ledger.close()
 
 
-def test_a_copy_of_the_home_is_the_one_that_is_meant(tmp_path: Path) -> None:
+def test_paths_lead_into_the_new_home_even_if_the_old_one_exists(tmp_path: Path) -> None:
     """The old one is left, as another user's."""
     for home in ("old", "new"):
         (tmp_path / home).mkdir()
@@ -89,7 +89,7 @@ def test_a_copy_of_the_home_is_the_one_that_is_meant(tmp_path: Path) -> None:
     assert way(str(tmp_path / "old/file")) == str(tmp_path / "new/file")
 
 
-def test_a_file_that_is_still_there_is_the_one_that_is_meant(tmp_path: Path) -> None:
+def test_a_file_that_exists_only_in_the_old_home_keeps_its_path(tmp_path: Path) -> None:
     """`HOME` is another one for a moment, as with sudo."""
     way = HomeRelocation(str(tmp_path), "/made-up")
     (tmp_path / "there").touch()

@@ -81,7 +81,9 @@ STORES: dict[str, tuple[str, str, Mapping[str, str], str]] = {
 
 
 @pytest.mark.parametrize("name", STORES)
-def test_a_store_gets_out(company: Company, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_store_connects_through_the_company_network(
+    company: Company, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     store, place, environment, variable = STORES[name]
     for key, text in environment.items():
         monkeypatch.setenv(key, text)

@@ -73,7 +73,7 @@ def _refused(name: str) -> UnavailableError:
     return caught.value
 
 
-def test_one_that_is_in_order_serves(install: Install) -> None:
+def test_a_valid_plugin_provides_a_store(install: Install) -> None:
     install("acme")
     assert PROVIDERS.names() == (*NAMES, "acme")
     secrets = Secrets("acme")
@@ -95,9 +95,7 @@ def test_one_that_is_in_order_serves(install: Install) -> None:
         ),
     ],
 )
-def test_one_that_cannot_be_loaded_is_an_error_with_its_name_and_package(
-    install: Install, text: str, words: tuple[str, ...]
-) -> None:
+def test_a_load_error_names_the_plugin_and_its_package(install: Install, text: str, words: tuple[str, ...]) -> None:
     install("acme", text=text)
     error = _refused("acme")
     assert all(word in error.message for word in words)
@@ -105,7 +103,7 @@ def test_one_that_cannot_be_loaded_is_an_error_with_its_name_and_package(
     assert "hunter2" not in f"{error} {error.hint}"
 
 
-def test_one_that_calls_itself_something_else_is_refused(install: Install) -> None:
+def test_a_plugin_with_a_mismatched_name_is_rejected(install: Install) -> None:
     install("acme", own="emca")
     assert "differs from its entry point's name" in _refused("acme").message
 
@@ -187,7 +185,7 @@ def test_which_built_in_stores_work_where(platform: str, monkeypatch: pytest.Mon
 # --- choices ------------------------------------------------------------------------------------------
 
 
-def test_a_store_is_a_choice_of_one() -> None:
+def test_as_choice_wraps_a_store_in_a_fixed_choice() -> None:
     store = MemoryStore()
     choice = as_choice(store)
     assert isinstance(choice, FixedChoice)

@@ -25,7 +25,7 @@ def terms() -> Terms:
     return Terms(Deadline(AMPLE), interactive=False)
 
 
-def test_asyncio_has_one_thread_ask_a_near_server() -> None:
+def test_asyncio_uses_one_worker_thread_for_a_fast_server() -> None:
     def one(_name: str) -> Flow[int]:
         return (yield Work(threading.get_ident, terms().deadline))
 

@@ -144,7 +144,7 @@ def test_a_vault_that_is_made_later(home: Path, open_secrets: Callable[..., Call
     _gives(secrets, "one")
 
 
-def test_looking_waits_for_no_writer(cached: Caller, home: Path, open_secrets) -> None:
+def test_a_cache_lookup_does_not_wait_for_a_writer(cached: Caller, home: Path, open_secrets) -> None:
     """Another program may stop in the middle of its commit: a kept value is then none, at once, in either facade."""
     _gives(cached, "one")
     writer = VaultStore(home)
@@ -158,7 +158,7 @@ def test_looking_waits_for_no_writer(cached: Caller, home: Path, open_secrets) -
     writer.close()
 
 
-def test_a_thread_that_uses_the_vault_costs_the_others_no_value(cached: Caller, store: VaultStore) -> None:
+def test_a_busy_vault_does_not_evict_cached_values(cached: Caller, store: VaultStore) -> None:
     _gives(cached, "one")
     with store.access.borrow(Deadline(5)):
         assert _look(cached) is None

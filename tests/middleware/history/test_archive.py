@@ -193,7 +193,7 @@ def _fill_the_place(home: Path, store: SecretServiceStore) -> None:
     (home / "secret-service").write_text("no directory")
 
 
-def test_a_date_is_of_the_value_that_it_was_given_for(
+def test_an_expiry_date_applies_only_to_its_own_value(
     secrets: Secrets, store: SecretServiceStore, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     later = datetime.now(UTC) + timedelta(days=9)
@@ -242,7 +242,7 @@ def test_a_read_opens_nothing_while_no_date_has_passed(
 @pytest.mark.filterwarnings("ignore::factorywager.errors.HistoryWarning")
 @pytest.mark.filterwarnings("ignore:former values")  # of the deletion that ends the test
 @pytest.mark.parametrize("harm", [_lose_the_key, _fill_the_place])
-def test_what_cannot_be_kept_is_replaced_with_a_warning(
+def test_set_warns_and_succeeds_if_the_history_is_damaged(
     harm: Callable[[Path, SecretServiceStore], None], secrets: Secrets, store: SecretServiceStore, home: Path
 ) -> None:
     for value in ("value one", "value two"):

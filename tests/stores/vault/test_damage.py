@@ -126,7 +126,7 @@ _EDGES = [0, 15, 16, 17, 18, 20, 23, 24, 99, 100, 4063, 4064, 4079, 4080, 4095, 
 
 
 @pytest.mark.parametrize("find", [header, key_file, copy, database])
-def test_a_wrong_byte_is_put_right(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
+def test_a_corrupted_byte_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
     mend_each(
         pristine,
         home,
@@ -136,9 +136,7 @@ def test_a_wrong_byte_is_put_right(pristine: Path, home: Path, find: Callable[[P
 
 
 @pytest.mark.parametrize("find", [header, key_file, copy])
-def test_a_header_or_key_that_is_cut_short_is_put_right(
-    pristine: Path, home: Path, find: Callable[[Path], Path]
-) -> None:
+def test_a_truncated_header_or_key_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
     mend_each(pristine, home, find, cuts(lambda size: [0, 1, 15, 16, size // 2, size - 1]))
 
 
@@ -154,7 +152,7 @@ def test_a_truncated_database_is_noticed(pristine: Path, home: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("find", [header, key_file, copy, database])
-def test_any_wrong_byte_is_put_right(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
+def test_any_corrupted_byte_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
     mend_each(pristine, home, find, flips(lambda size: random.sample(range(size), min(size, often(1000)))))
 
 
@@ -236,7 +234,7 @@ def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
     assert guessed == [1, 2, 3]
 
 
-def test_mending_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_repair_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     tried = []
     monkeypatch.setattr(salvage, "repair_page", lambda raw, number, key, guess: tried.append(number))
     monkeypatch.setattr(Deadline, "passed", property(lambda self: len(tried) >= 2))
@@ -290,7 +288,7 @@ def test_a_missing_key_file_is_its_own_error_and_no_new_vault(pristine: Path) ->
     assert not list(pristine.glob("vault-*.key"))
 
 
-def test_what_was_left_of_no_vault_is_no_vault(pristine: Path) -> None:
+def test_leftovers_without_a_header_or_database_are_not_a_vault(pristine: Path) -> None:
     # a key file, a journal and an editor's copy: nothing that a header could be missing from
     header(pristine).unlink()
     database(pristine).unlink()
@@ -355,7 +353,7 @@ def test_a_date_that_an_earlier_version_accepted_is_readable(tmp_path: Path, mic
 
 
 @pytest.mark.parametrize("whose", ["another vault's", "of before a rekey"])
-def test_a_header_that_belongs_to_nothing_here_costs_nothing(pristine: Path, tmp_path: Path, whose: str) -> None:
+def test_a_foreign_or_outdated_header_is_restored_from_its_copy(pristine: Path, tmp_path: Path, whose: str) -> None:
     """The state after only this file was put back."""
     store = VaultStore(pristine if whose == "of before a rekey" else tmp_path / "other")
     put(store, "new", "made-up")

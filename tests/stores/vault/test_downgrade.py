@@ -131,7 +131,7 @@ def test_a_vault_that_would_be_refused_is_not_made(
 
 
 @pytest.mark.parametrize("variable", [PASSPHRASE_FILE, KEY_FILE])
-def test_a_vault_that_was_never_as_the_settings_say_is_opened(
+def test_a_vault_that_never_matched_the_settings_still_opens(
     open_vault: Callable[..., VaultStore],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -315,7 +315,7 @@ def test_nobody_is_told_to_change_the_mode_of_a_device(command: CommandLine) -> 
 
 @pytest.mark.long
 @pytest.mark.parametrize("calls", range(8))
-def test_a_kill_between_two_calls_leaves_no_key_that_stays(
+def test_a_kill_leaves_no_kernel_key_without_a_timeout(
     open_vault: Callable[..., VaultStore], home: Path, calls: int
 ) -> None:
     """/proc/keys has ``perm`` where a key has no timeout (proc(5))."""
@@ -351,7 +351,7 @@ kernel.keep(decode_header(open({str(home / "vault.header")!r}, "rb").read()), ra
         kernel_keyring.forget(header)
 
 
-def test_the_stamp_of_a_kept_key_counts_besides_the_timeout(
+def test_a_kernel_key_also_expires_by_its_timestamp(
     open_vault: Callable[..., VaultStore], home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     vault = open_vault()

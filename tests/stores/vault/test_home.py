@@ -21,7 +21,9 @@ from stores.vault.workshop import VaultStore, admin, database, key_file, problem
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may become, or give files to, another user")
 
 
-def test_the_place(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_the_directory_follows_the_argument_and_the_environment(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "a"))
     assert VaultDirectory().path == str(tmp_path / "a")
     assert VaultDirectory(tmp_path / "b").path == str(tmp_path / "b")
@@ -115,7 +117,7 @@ def test_what_belongs_to_another_user_is_refused(vault: VaultStore, home: Path, 
 
 
 @needs_root
-def test_files_that_root_has_restored_are_given_back(home: Path) -> None:
+def test_files_owned_by_root_get_a_chown_hint(home: Path) -> None:
     """A copy that root has made in this user's directory, as `cp` of a backup leaves it."""
     home = home.with_name("Application Support")  # macOS has it there
     vault = VaultStore(home)

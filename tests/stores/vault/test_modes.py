@@ -134,7 +134,7 @@ def test_a_line_end_that_an_editor_has_added_is_no_part_of_the_key(
 
 @pytest.mark.long
 @pytest.mark.parametrize(("made", "typed"), [("NFC", "NFD"), ("NFD", "NFC")])
-def test_an_accent_may_be_a_character_of_its_own(
+def test_composed_and_decomposed_accents_are_equivalent(
     vault: VaultStore, passphrase_file: Path, made: str, typed: str
 ) -> None:
     """As another system's keyboard, or a text that was copied, has it."""
@@ -373,7 +373,7 @@ def test_a_lost_or_foreign_entry_is_an_error_and_no_new_vault(open_vault: Callab
     assert run(keeper.list(None, terms())) == []
 
 
-def test_a_keeper_that_fails_leaves_nothing_behind(open_vault: Callable[..., VaultStore], home: Path) -> None:
+def test_a_failing_os_store_leaves_no_files_behind(open_vault: Callable[..., VaultStore], home: Path) -> None:
     class Refusing(MemoryStore):
         def set(self, *arguments: object) -> object:
             raise LockedError("made-up refusal", store="keeper")

@@ -35,7 +35,7 @@ def _written_on_two_machines(home: Path, name: str) -> Path:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_rekey_costs_no_other_version(home: Path, name: str) -> None:
+def test_a_rekey_does_not_destroy_a_sync_conflict_copy(home: Path, name: str) -> None:
     other = _written_on_two_machines(home, name)
     before = {path.name: path.read_bytes() for path in home.iterdir()}
     store = VaultStore(home)
@@ -62,7 +62,7 @@ def test_another_version_does_not_keep_a_lost_header_from_coming_back(home: Path
 
 
 @pytest.mark.parametrize("is_same", [True, False], ids=["written after a rekey elsewhere", "made on another machine"])
-def test_a_rekey_costs_no_other_vault(home: Path, *, is_same: bool) -> None:
+def test_a_rekey_keeps_the_files_of_another_vault(home: Path, *, is_same: bool) -> None:
     put(store := VaultStore(home), "first", "made-up")
     there = home.with_name("there")
     if is_same:
@@ -87,7 +87,7 @@ def test_a_rekey_costs_no_other_vault(home: Path, *, is_same: bool) -> None:
 
 
 @pytest.mark.parametrize("is_open", [True, False], ids=["another header is there", "nothing opens it"])
-def test_what_nothing_opens_is_removed(home: Path, *, is_open: bool) -> None:
+def test_a_rekey_removes_a_database_that_has_no_header(home: Path, *, is_open: bool) -> None:
     """As a rekey leaves a database that another program has open, on Windows."""
     put(store := VaultStore(home), "entry", "made-up")
     left = home / f"vault-{'0f' * 16}.db"

@@ -100,7 +100,7 @@ def _assert_shut_out(home: Path, before: VaultHeader, leaked: bytes, *, phrase: 
         _sealed(home, old_master)
 
 
-def test_the_attacker_of_these_tests_opens_the_vault_before(vault: VaultStore, home: Path) -> None:
+def test_the_leaked_key_opens_the_vault_before_a_rekey(vault: VaultStore, home: Path) -> None:
     put(vault, "entry", "made-up")
     header = _header(home)
     master = unwrap(header, _key(key_file(home).read_bytes()))
@@ -109,7 +109,7 @@ def test_the_attacker_of_these_tests_opens_the_vault_before(vault: VaultStore, h
     assert bytes(ValueCipher(header.vault, master).decrypt(Ref(SERVICE, name), revision, sealed).view) == b"made-up"
 
 
-def test_a_key_file_beside_the_vault(vault: VaultStore, home: Path) -> None:
+def test_a_rekey_invalidates_the_default_key_file(vault: VaultStore, home: Path) -> None:
     put(vault, "entry", "made-up")
     before, leaked = _header(home), key_file(home).read_bytes()
     run(admin(vault).rekey(None, terms()))
@@ -118,7 +118,7 @@ def test_a_key_file_beside_the_vault(vault: VaultStore, home: Path) -> None:
     _assert_shut_out(home, before, leaked)
 
 
-def test_a_key_file_elsewhere_is_never_taken_again(
+def test_a_rekey_never_reuses_an_external_key_file(
     vault: VaultStore, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     old, new = tmp_path / "old.key", tmp_path / "new.key"
@@ -146,7 +146,7 @@ def test_a_key_file_elsewhere_is_never_taken_again(
     assert problems(vault) == []
 
 
-def test_a_key_of_long_ago_is_not_taken_either(
+def test_a_rekey_rejects_the_key_file_of_an_earlier_mode(
     vault: VaultStore, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """From a key file to a passphrase, and back to the file that leaked."""
@@ -188,7 +188,7 @@ def test_a_rekey_that_fails_leaves_no_key_file(
 
 
 @pytest.mark.parametrize("mode", [Mode.SEALED, Mode.KEY_FILE])
-def test_a_caller_that_gives_up_leaves_the_key_of_a_late_commit(
+def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
     open_vault: Callable[..., VaultStore], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, mode: Mode
 ) -> None:
     """asyncio leaves a thread at the deadline; the thread may still commit."""
@@ -259,7 +259,7 @@ def test_a_key_that_the_kernel_kept_opens_nothing(open_vault: Callable[..., Vaul
         kernel_keyring.forget(before)
 
 
-def test_a_key_in_the_os_store(open_vault: Callable[..., VaultStore], home: Path) -> None:
+def test_a_rekey_invalidates_the_key_in_the_os_store(open_vault: Callable[..., VaultStore], home: Path) -> None:
     keeper = MemoryStore()
     vault = open_vault(os_store=keeper)
     run(admin(vault).init(Mode.SEALED, terms()))
@@ -272,7 +272,7 @@ def test_a_key_in_the_os_store(open_vault: Callable[..., VaultStore], home: Path
     _assert_shut_out(home, before, leaked)
 
 
-def test_later_values_do_not_open_under_the_key_of_before(vault: VaultStore, home: Path) -> None:
+def test_the_old_key_does_not_decrypt_new_values(vault: VaultStore, home: Path) -> None:
     put(vault, "entry", "made-up")
     before, old_key = _header(home), key_file(home).read_bytes()
     run(admin(vault).rekey(None, terms()))
@@ -291,7 +291,7 @@ def test_later_values_do_not_open_under_the_key_of_before(vault: VaultStore, hom
         ValueCipher(before.vault, new_master).decrypt(Ref(SERVICE, name), revision, sealed).wipe()
 
 
-def test_a_backup_of_before_opens_with_the_key_of_before(
+def test_a_backup_from_before_a_rekey_opens_with_its_old_key(
     open_vault: Callable[..., VaultStore], vault: VaultStore, home: Path, tmp_path: Path
 ) -> None:
     put(vault, "entry", "made-up")
@@ -358,7 +358,7 @@ def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: P
     assert "sk_made_up" in (project / ".env").read_text()
 
 
-def test_the_copies_of_what_a_server_said_get_a_new_key_too(own_environment: None) -> None:
+def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
     operations = Operations(VaultStore())
     sealed = RecordVault(records_home("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
     run(sealed.write(lambda entries: entries.set(Ref("a", "b"), Secret("made-up"), None), terms()))

@@ -281,7 +281,7 @@ def test_a_vault_that_nothing_opens_is_moved_only_on_request(
 
 
 @pytest.mark.long
-def test_who_has_forgotten_the_passphrase_can_begin_anew(command: CommandLine, tmp_path: Path) -> None:
+def test_a_user_who_forgot_the_passphrase_can_start_over(command: CommandLine, tmp_path: Path) -> None:
     phrase = tmp_path / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up phrase")

@@ -38,7 +38,7 @@ def test_it_has_every_ability(vault: VaultStore) -> None:
         assert isinstance(vault, getattr(ability, one)), one
 
 
-def test_of_several_only_those_that_are_absent_are_created(vault: VaultStore) -> None:
+def test_a_bulk_create_adds_only_missing_entries(vault: VaultStore) -> None:
     put(vault, "entry", "made-up-old")
     values = {name: Secret(f"made-up-{name}") for name in ("one", "entry", "two")}
     assert list(run(vault.create_many(ENTRY.service, values, terms(), Options()))) == ["entry"]
@@ -46,7 +46,7 @@ def test_of_several_only_those_that_are_absent_are_created(vault: VaultStore) ->
     assert numbers(vault) == [1]
 
 
-def test_of_several_that_cannot_all_be_created_none_is(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bulk_create_is_all_or_nothing(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 100)
     values = {"one": Secret("made-up"), "two": Secret("x" * 101)}
     with pytest.raises(TooLongError):
@@ -114,7 +114,7 @@ def test_several_are_written_as_one_change(vault: VaultStore, monkeypatch: pytes
     assert {name: secret.reveal() for name, secret in found.items()} == {"b": "made-up-new", "c": "made-up"}
 
 
-def test_several_names_cost_their_own_rows_only(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bulk_read_fetches_only_the_requested_rows(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"n{number:02}" for number in range(50)]
     run(vault.set_many(SERVICE, {name: Secret(name) for name in names}, terms(), Options()))
     execute, rows = VaultEngine.execute, []
@@ -139,7 +139,7 @@ def test_several_names_cost_their_own_rows_only(vault: VaultStore, monkeypatch: 
     assert read("n30", "n10", "nothing", "n20") == ["n10", "n20", "n30"]
 
 
-def test_times(vault: VaultStore) -> None:
+def test_created_modified_and_expiry_times_are_stored(vault: VaultStore) -> None:
     expires = datetime(2030, 1, 2, 3, 4, 5, 678901, tzinfo=timezone(timedelta(hours=5)))
     before = datetime.now(UTC)
     run(vault.set(ENTRY, Secret("made-up"), terms(), Options(expires=expires)))
@@ -168,7 +168,7 @@ def test_any_size_is_kept(vault: VaultStore, size: int) -> None:
     assert read(vault, "entry") == "x" * size
 
 
-def test_changes_by_others_are_told(open_vault: Callable[..., VaultStore]) -> None:
+def test_changes_by_others_are_reported(open_vault: Callable[..., VaultStore]) -> None:
     watching, other = open_vault(), open_vault()
     watch = run(watching.watch(SERVICE, terms()))
 

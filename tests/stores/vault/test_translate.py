@@ -48,7 +48,7 @@ def test_every_engine_error_is_translated_and_none_is_quoted(kind: type[apsw.Err
 
 
 @pytest.mark.parametrize(("kind", "meaning"), MEANINGS.items())
-def test_engine_errors_mean(kind: type[apsw.Error], meaning: type[StoreError]) -> None:
+def test_each_engine_error_maps_to_its_error_class(kind: type[apsw.Error], meaning: type[StoreError]) -> None:
     assert type(translate(kind("x"), "/somewhere/vault.db")) is meaning
 
 
